@@ -74,8 +74,7 @@ type ReloadResult struct {
 
 	NotChecked []NotChecked `json:"not_checked,omitempty"`
 
-	// Only a node with admin.advertise sets these.
-	Nodes  []Node `json:"nodes,omitempty"`
+	Nodes  []Node `json:"nodes,omitempty"`  // only with admin.advertise
 	Digest string `json:"digest,omitempty"` // of the destinations' settings
 }
 

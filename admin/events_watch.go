@@ -12,6 +12,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
+// firstConnectTime is how long a new process may need to reach its state store.
+const firstConnectTime = 10 * time.Second
+
 // watcher derives events from the differences between successive reports.
 type watcher struct {
 	report func() Report
@@ -30,6 +33,7 @@ func (w *watcher) observe() Report {
 	for i := range report.Destinations {
 		d := &report.Destinations[i]
 		next[d.Name] = cmp.Or(w.destinations[d.Name], &destinationWatch{sinks: map[string]*sinkWatch{}})
+		next[d.Name].justStarted = now.Sub(report.Started) < firstConnectTime
 		next[d.Name].compare(subject{log: &w.log, time: now, destination: d.Name}, d)
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.destinations)) {
@@ -104,6 +108,7 @@ func (w *errorWatch) compare(s subject, err string, fatal, working bool) {
 type destinationWatch struct {
 	running, connected, purged bool
 	everRan                    bool
+	justStarted                bool // the process
 	owner, source              string
 	reconnects, lost           int64
 	problem                    errorWatch
@@ -132,7 +137,10 @@ func (w *destinationWatch) compare(s subject, d *Destination) {
 	w.compareSource(s, d)
 	settled := d.Connected || d.State == Waiting || d.State == Paused
 	runsHere := running && settled
-	w.problem.compare(s, d.Error, d.failed() && !isOutage(d.Error), runsHere || d.State == Standby)
+	connecting := w.justStarted && !w.everRan && d.State == Standby && !d.Meta
+	if !connecting {
+		w.problem.compare(s, d.Error, d.failed() && !isOutage(d.Error), runsHere || d.State == Standby)
+	}
 	w.comparePosition(s, d)
 	w.compareSinks(s, d, running)
 	if d.State == Standby {

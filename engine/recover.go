@@ -78,6 +78,7 @@ func (s *supervisor) resolve(ctx context.Context, stops []executor.Stop, request
 				s.failures.noteChoice(stop.Failure, request.Choice)
 				s.failures.release(strings.TrimPrefix(stop.Client, state.SinkPrefix))
 			}
+			s.resolved.Store(request.Choice != recovery.Retry && s.observe().err != nil)
 			return nil
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/binlogmq/binlogmq/engine/internal/configdiff"
 )
 
-// checkedConfig is a configuration that has passed a dry run. The reload of a cluster applies
-// it instead of the file, which may have changed since.
+// checkedConfig is a configuration that has passed a dry run. The reloads of a cluster and of the
+// dashboard apply it instead of the file, which may have changed since.
 type checkedConfig struct {
 	cfg      *config.Config
 	digest   string
@@ -39,7 +39,7 @@ func (e *Engine) prepareReload(ctx context.Context, request admin.ReloadRequest)
 		return nil, err
 	}
 	e.checked = nil // applying it later could undo this reload
-	if request.DryRun && e.member.advertises() {
+	if request.DryRun {
 		plan.Digest = destinationsDigest(plan.compared)
 		e.checked = &checkedConfig{cfg: cfg, digest: plan.Digest, warnings: plan.found}
 	}

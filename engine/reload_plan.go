@@ -122,7 +122,8 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 	plan, running := &reloadPlan{cfg: cfg}, *e.current.Load()
 	running.Destinations = nil
 	view := e.member.roster.View()
-	plan.agreed = request.Digest != "" && !slices.ContainsFunc(view.Nodes, func(n cluster.Node) bool { return n.URL == "" })
+	reachesAll := e.member.advertises() && !slices.ContainsFunc(view.Nodes, func(n cluster.Node) bool { return n.URL == "" })
+	plan.agreed = request.Digest != "" && reachesAll
 	renew := request.Force || plan.agreed
 	for _, s := range e.supervisors() {
 		running.Destinations = append(running.Destinations, *s.settings.Load().written())

@@ -61,6 +61,7 @@ type supervisor struct {
 	edits        chan *edit   // holds one that waits for the next pipeline
 	relocations  atomic.Int64 // how often on_lost_position was applied
 	startSaved   atomic.Bool  // see watchStart
+	resolved     atomic.Bool  // a choice has removed the cause of err, so the next start does not show it
 
 	lease      meta.Lease // nil unless held
 	leaseScope scope
@@ -136,7 +137,8 @@ func (s *supervisor) enter(next phase) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.phase = next
-	if next == running || next == standby {
+	resolved := next == starting && s.resolved.Swap(false)
+	if next == running || next == standby || resolved {
 		s.err = nil
 	}
 	if next == standby {

@@ -18,12 +18,14 @@ import { problem } from "./widgets.js";
 const pollInterval = 2000;
 const doubleClickTime = 800;
 const failureMaxAge = 30_000;
+const keptLostEvents = 200;
 
 const model = { report: null, history: null, events: [], allEvents: false, stops: new StopCache(render), busy: new Set() };
 const byId = (id) => document.getElementById(id);
 const snapshotForm = byId("snapshot").querySelector("form");
 const tableList = new TableList(byId("tables"), model);
 let timer;
+let pressed; // the target under the pointer when it last went down
 let polls = 0;
 let answeredAt; // of the last poll that succeeded
 let failure; // {at, circumstances} of the failed request that the toast shows
@@ -36,7 +38,7 @@ async function poll(refill = !model.history) {
     const [series, report, events] = await Promise.all([refill && get("history"), get("status?brief=true"), get("events?brief=true")]);
     const history = refill ? new Map(series.map((s) => [seriesKey(s.destination, s.sink), s.samples])) : model.history;
     if (current !== polls) return;
-    Object.assign(model, { report, events, history: extend(history, report) });
+    Object.assign(model, { report, events: withLostEvents(events, report), history: extend(history, report) });
     model.stops.update(report);
     tableList.refresh();
     byId("offline").hidden = byId("login").hidden = true;
@@ -52,6 +54,13 @@ async function poll(refill = !model.history) {
   }
   if (!document.hidden) timer = setTimeout(poll, pollInterval);
   render();
+}
+
+/** Adds the known events of the nodes that no longer answer, because they may explain a takeover. */
+function withLostEvents(events, { nodes }) {
+  const answering = new Set([...events.map((e) => e.node), ...(nodes ?? []).filter((n) => n.version).map((n) => n.name)]);
+  const lost = model.events.filter((e) => nodes && e.node && !answering.has(e.node)).slice(0, keptLostEvents);
+  return lost.length ? [...events, ...lost].sort((a, b) => Date.parse(b.time) - Date.parse(a.time)) : events;
 }
 
 /** Summarizes what can make a request fail. */
@@ -190,18 +199,23 @@ async function resume(target) {
 }
 
 /** Shows what a reload would change, and applies it. An error that remains stays an incident. */
-async function reload({ destination }) {
+async function reload() {
   const plan = await post("reload", { dry_run: true });
   if (!await ask(reloadView(plan), { name: "configuration", safe: true })) return;
+  // The digest omits the settings in which nodes may differ, so another operator's dry run can have the same one.
+  const checked = await post("reload", { dry_run: true, digest: plan.digest });
+  if (JSON.stringify(checked.changes) !== JSON.stringify(plan.changes)) {
+    throw Object.assign(new Error("the changes are no longer those that were shown; fix: reload again"), { title: "Not applied" });
+  }
   const { nodes = [], errors = [] } = await post("reload", { digest: plan.digest });
-  model.stops.forget(destination);
+  model.report.destinations.forEach((d) => model.stops.forget(d.name));
   const others = nodes.filter((node) => node.outcome !== "applied").map((node) => `node ${node.name}: ${node.outcome}`);
   others.push(...errors.filter((text) => text.includes("CLUSTER_NODE_NOT_RELOADED")));
   if (others.length) throw Object.assign(new Error(others.join(", ")), { title: "The reload is incomplete" });
 }
 
 const actions = {
-  reload: (target) => whileBusy(target, () => reload(target)),
+  reload: (target) => whileBusy(target, reload),
   turnPage: ({ offset }) => tableList.turnTo(Number(offset)),
   showState: ({ state }) => tableList.showState(state),
   pause: (target) => toggle(target, () => post(pathOf(target, "pause"), {})),
@@ -240,9 +254,17 @@ const actions = {
   },
 };
 
+const targetOf = (event) => ({ ...event.target.closest("[data-action]:not([aria-disabled])")?.dataset });
+
+document.addEventListener("pointerdown", (event) => {
+  pressed = targetOf(event);
+});
+
 document.addEventListener("click", async (event) => {
-  const target = { ...event.target.closest("[data-action]:not([aria-disabled])")?.dataset };
-  if (target.destination) actions.dismiss();
+  const target = targetOf(event);
+  const byPointer = event.detail > 0;
+  if (byPointer && JSON.stringify(target) !== JSON.stringify(pressed)) return; // a poll changed the button during the click
+  if ("destination" in target) actions.dismiss();
   try {
     await actions[target.action]?.(target);
   } catch (error) {

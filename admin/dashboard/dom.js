@@ -23,11 +23,14 @@ export function patch(parent, children) {
     const current = parent.childNodes[i];
     if (!current) parent.append(next);
     else if (current.isEqualNode(next)) return;
-    else if (next instanceof Element && current.nodeName === next.nodeName && current.id === next.id) update(current, next);
+    else if (next instanceof Element && current instanceof Element && identity(current) === identity(next)) update(current, next);
     else current.replaceWith(next);
   });
   while (parent.childNodes.length > wanted.length) parent.lastChild.remove();
 }
+
+/** A button keeps the focus only for the same action. Pause and resume are one switch. */
+const identity = (element) => [element.nodeName, element.id, element.dataset.action?.replace("resume", "pause")].join();
 
 function update(current, next) {
   for (const name of current.getAttributeNames()) {

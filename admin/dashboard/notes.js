@@ -23,7 +23,8 @@ export function notesView({ report }, d) {
 function driftView(report, sink, { table, cause, detail, since, fix, automatic, outbox }) {
   const text = [`${cause} ${ago(report, since)}${detail ? `: ${detail}` : ""}`, automatic && "an automatic repair is queued"].filter(Boolean).join("; ");
   if (outbox) return problem("warn", `Sink ${sink.name} may have missed events of ${table}`, text, fixView({ fix }));
-  return problem("neutral", `Sink ${sink.name} may differ from ${table}`, text, fixView({ fix }));
+  const needless = automatic && fix?.startsWith("binlogmq verify");
+  return problem("neutral", `Sink ${sink.name} may differ from ${table}`, text, !needless && fixView({ fix }));
 }
 
 function proofText(report, t) {

@@ -20,7 +20,8 @@ const sinkColor = (index) => `color-${index % 6}`;
 const detail = (label, value) => value && h("span", h("span.muted", `${label} `), value);
 const fact = (label, value) => h("div.fact", h("span.muted", label), h("strong", value));
 
-export function processView({ report }) {
+export function processView(model) {
+  const { report } = model;
   const waiting = report.destinations.flatMap(sinksOf).reduce((sum, s) => sum + waitingTables(s), 0);
   const unhealthy = report.destinations.some(hasProblem) || failingNodes(report).length > 0;
   const unchecked = report.destinations.filter((d) => d.state === "standby").length;
@@ -30,6 +31,7 @@ export function processView({ report }) {
     waiting > 0 && pill("warn", waiting === 1 ? "1 table needs attention" : `${count(waiting)} tables need attention`),
     report.read_only && pill("neutral", "Read-only"),
     h("span.muted", [report.deployment, report.version, `up ${duration(secondsBetween(report.started, report.time))}`].filter(Boolean).join(" · ")),
+    button(model, "Reload configuration…", "reload", { name: "" }, null, { id: "reload", "aria-label": false }),
   ];
 }
 
@@ -79,9 +81,11 @@ function nodes(report) {
     const node = isCovered(report, d) ? d.reported_by ?? report.node : d.owner_node ?? "No owner";
     owned.set(node, [...(owned.get(node) ?? []), d]);
   }
+  const alone = report.nodes?.filter((node) => !node.error).length === 1;
   return h("div.card.tile.nodes", h("h3", "Owners"), [...owned].map(([node, destinations]) => h("div",
     h("b", node), node === report.node && h("span.muted", "this node"), report.nodes?.filter((n) => n.name === node).map(nodePill),
-    destinations.map((d) => h(hasProblem(d) ? "a.chip.bad" : "a.chip", { href: `#destination-${d.name}` }, d.name)))));
+    destinations.map((d) => h(hasProblem(d) ? "a.chip.bad" : "a.chip", { href: `#destination-${d.name}` }, d.name)))),
+    alone && h("div", pill("warn", "No standby")));
 }
 
 function nodePill(node) {

@@ -41,6 +41,7 @@ destinations:
 	b.submit("#login", "s3cret")
 	b.see(".destination header", "Streamingon cdc-1")
 	b.see(".nodes", "cdc-2this node")
+	b.await("!document.querySelector('.nodes').innerText.includes('No standby')")
 	b.see("#tables td", "orders")
 	b.click(".sink [data-action=pause]")
 	b.click(".sink [data-action=resume]")
@@ -60,6 +61,8 @@ destinations:
 
 	owner.Kill()
 	b.see(".nodes", "cdc-1No answer")
+	b.see(".nodes", "No standby")
+	b.see("#events", "on cdc-1")
 	b.see("#process", "Needs attention")
 	b.await(oneIncident)
 	b.screenshot("cluster-silent")

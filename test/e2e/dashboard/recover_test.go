@@ -60,6 +60,7 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 		"search tables":            searchTables,
 		"fallback":                 showFallback,
 		"blocked sinks":            showBlockedSinks,
+		"changing buttons":         ignoreChangedButtons,
 		"rule warnings":            showRuleWarnings,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -284,6 +285,7 @@ func showDrift(t *testing.T, b *browser) {
 	} {
 		b.see("#overview", text)
 	}
+	b.await("!document.querySelector('#overview').innerText.includes('verify --repair')")
 	b.await("document.querySelector('.snapshot header span').textContent === '0 of 1 table · 1 row'")
 	b.emulate(390, "dark")
 	defer b.emulate(1280, "light")
