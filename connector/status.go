@@ -139,7 +139,8 @@ func (c *Connector) Status() Status {
 	s.ReplicaDelay, s.ReplicaDelayKnown = w.ReplicaDelay, w.ReplicaDelayKnown && s.LagKnown
 	s.Unlogged, s.Stalled = w.Unlogged, w.Stalled
 	s.StallLasts, s.StallUnknown = w.StallLasts, w.StallUnknown
-	if s.LagKnown && s.Behind {
+	mayBeBehind := s.Behind || s.File == "" // a backlog can delay the reader's first position
+	if s.LagKnown && mayBeBehind {
 		s.OldestUnread = s.LastCommit
 		if s.ReadUpTo.After(s.LastCommit) { // the source was idle in between
 			s.OldestUnread = s.ReadUpTo

@@ -25,8 +25,8 @@ import (
 // never means "caught up", and lags keeps the time until the cursor moves. A new process learns
 // it by reading the change again. Until then the lag is unknown.
 
-// progress is how far a subscription has got.
-type progress struct {
+// backlogView is what one status shows of the backlog of a subscription.
+type backlogView struct {
 	client  string
 	ordinal int64     // acknowledged; unknownOrdinal while a sink starts
 	behind  int64     // ordinals that were read after it
@@ -36,15 +36,15 @@ type progress struct {
 
 const unknownOrdinal = -1
 
-func progressOf(sub *server.SubscriptionStatus) progress {
-	return progress{
+func viewOf(sub *server.SubscriptionStatus) backlogView {
+	return backlogView{
 		client: sub.Identity.Client, ordinal: sub.Cursor.Last(), behind: sub.Lag,
 		oldest: sub.OldestEvent, ahead: sub.Feed == server.FeedAhead,
 	}
 }
 
 // waitsFor returns the commit time of a backlog, or zero if the cursor has moved since.
-func (at progress) waitsFor(b server.Backlog) time.Time {
+func (at backlogView) waitsFor(b server.Backlog) time.Time {
 	if at.ordinal != unknownOrdinal && at.ordinal != b.Ordinal {
 		return time.Time{}
 	}
@@ -58,7 +58,7 @@ type lags struct {
 }
 
 // measure returns a subscription's lag, which does not fall while it acknowledges nothing.
-func (l *lags) measure(at progress, ring *server.DestinationStatus, reader *connector.Status) (seconds float64, unknown bool) {
+func (l *lags) measure(at backlogView, ring *server.DestinationStatus, reader *connector.Status) (seconds float64, unknown bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	hasAllRead := at.ordinal != unknownOrdinal && at.behind <= 0 && at.oldest.IsZero()
@@ -113,7 +113,9 @@ func highestLag(sinks []admin.Sink, read int64, reader *connector.Status) (secon
 	for _, s := range sinks {
 		seconds = max(seconds, s.LagSeconds)
 		known = known || !s.LagUnknown
-		hidden = hidden || s.LagUnknown && s.Ordinal < read
+		if s.LagUnknown && s.Ordinal < read {
+			hidden = true
+		}
 	}
 	return seconds, hidden || !known
 }

@@ -16,28 +16,28 @@ func TestLagIsTheAgeOfTheWaitingChange(t *testing.T) {
 	now := time.Now()
 	hoursAgo := func(n time.Duration) time.Time { return now.Add(-n * time.Hour) }
 	type step struct {
-		at     progress
+		at     backlogView
 		left   server.Backlog
 		reader connector.Status
 		hours  int
 	}
-	stopped := step{at: progress{ordinal: 7, behind: 3}, left: server.Backlog{Ordinal: 7, Oldest: hoursAgo(2)}, reader: readerAtEnd, hours: 2}
+	stopped := step{at: backlogView{ordinal: 7, behind: 3}, left: server.Backlog{Ordinal: 7, Oldest: hoursAgo(2)}, reader: readerAtEnd, hours: 2}
 	for name, steps := range map[string][]step{
 		"a retry keeps it until the change is published": {
 			stopped,
-			{at: progress{ordinal: unknownOrdinal}, reader: readerAtEnd, hours: 2},
-			{at: progress{ordinal: 7}, hours: 2},
-			{at: progress{ordinal: 7}, reader: connector.Status{LagKnown: true}, hours: 2},
-			{at: progress{ordinal: 7, behind: 1, oldest: hoursAgo(1)}, hours: 2},
-			{at: progress{ordinal: 9, behind: 1, oldest: hoursAgo(1)}, hours: 1},
-			{at: progress{ordinal: 10}, reader: readerAtEnd},
+			{at: backlogView{ordinal: unknownOrdinal}, reader: readerAtEnd, hours: 2},
+			{at: backlogView{ordinal: 7}, hours: 2},
+			{at: backlogView{ordinal: 7}, reader: connector.Status{LagKnown: true}, hours: 2},
+			{at: backlogView{ordinal: 7, behind: 1, oldest: hoursAgo(1)}, hours: 2},
+			{at: backlogView{ordinal: 9, behind: 1, oldest: hoursAgo(1)}, hours: 1},
+			{at: backlogView{ordinal: 10}, reader: readerAtEnd},
 		},
-		"a moved cursor ends it": {stopped, {at: progress{ordinal: 20, behind: 1}, left: stopped.left, hours: unknown}},
-		"a reader has stopped":   {{at: progress{ordinal: 7}, reader: connector.Status{OldestUnread: hoursAgo(3)}, hours: 3}},
-		"the sink is ahead":      {{at: progress{ordinal: 7, ahead: true}, reader: connector.Status{OldestUnread: hoursAgo(3)}, hours: unknown}},
-		"the binlog is purged":   {{at: progress{ordinal: unknownOrdinal}, hours: unknown}},
-		"paused before a start":  {{at: progress{ordinal: 7, behind: 3}, reader: readerAtEnd, hours: unknown}},
-		"the source is lost":     {{at: progress{ordinal: 7}, reader: readerAtEnd}, {at: progress{ordinal: 7}, hours: unknown}},
+		"a moved cursor ends it": {stopped, {at: backlogView{ordinal: 20, behind: 1}, left: stopped.left, hours: unknown}},
+		"a reader has stopped":   {{at: backlogView{ordinal: 7}, reader: connector.Status{OldestUnread: hoursAgo(3)}, hours: 3}},
+		"the sink is ahead":      {{at: backlogView{ordinal: 7, ahead: true}, reader: connector.Status{OldestUnread: hoursAgo(3)}, hours: unknown}},
+		"the binlog is purged":   {{at: backlogView{ordinal: unknownOrdinal}, hours: unknown}},
+		"paused before a start":  {{at: backlogView{ordinal: 7, behind: 3}, reader: readerAtEnd, hours: unknown}},
+		"the source is lost":     {{at: backlogView{ordinal: 7}, reader: readerAtEnd}, {at: backlogView{ordinal: 7}, hours: unknown}},
 	} {
 		var l lags
 		for i, s := range steps {

@@ -149,7 +149,7 @@ func (c *completion) checkPipeline() error {
 		case r.paused():
 			err = errcode.EngineIncomplete.Errorf("destination %s: sink %s is paused; fix: %s",
 				p.Config.Name, r.cfg.Name, errcode.Command("resume", p.engine.cfg.Path(), "--destination", p.Config.Name, "--sink", r.cfg.Name))
-		case err == nil && ring.Err != nil && r.status(ring).Behind <= 0:
+		case err == nil && ring.Err != nil && r.status(ring, p.source.Status()).Behind <= 0:
 			err = p.showStop("", ring.Err, resultPatience)
 		case err == nil:
 			err = c.refusalOf(r)
@@ -214,7 +214,7 @@ func (c *completion) sinksReached(p *pipeline, sinks []*sinkRunner, ordinal int6
 	ring, all := p.ring(), true
 	c.progress.note("events of other readers", source.Events-ring.Events)
 	for _, r := range sinks {
-		s := r.status(ring)
+		s := r.status(ring, source)
 		if s.State != bridge.Running.String() || s.Replaying || s.Ordinal < ordinal {
 			key := fmt.Sprint("sink ", s.Name, s.State, s.Replaying)
 			c.progress.note(key, s.Ordinal)

@@ -317,7 +317,7 @@ func (p *pipeline) ring() server.DestinationStatus {
 	if final != nil {
 		return *final
 	}
-	return destinationStatus(p.engine.server.Status(), p.Config.Name)
+	return p.engine.server.StatusOf(p.Config.Name)
 }
 
 // sourceError returns why the main reader has stopped, or nil.

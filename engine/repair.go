@@ -183,7 +183,7 @@ func (h repairHost) RowImage(ctx context.Context) (image, fix string, err error)
 }
 
 func (h repairHost) Ready(sink string) bool {
-	d := h.status(h.ring())
+	d := h.status()
 	snapshotting := slices.ContainsFunc(d.Snapshot.Queue, func(o admin.SnapshotOrder) bool { return o.Reason != snapshot.ReasonRepair })
 	return d.Connected && d.Error == "" && !snapshotting && slices.ContainsFunc(d.Sinks, func(s admin.Sink) bool {
 		return s.Name == sink && s.State == bridge.Running.String() && s.Error == "" && !s.Replaying && s.LagSeconds < drift.MaxLag.Seconds()
@@ -219,7 +219,8 @@ func (h repairHost) AwaitRead(ctx context.Context, end event.Position) (err erro
 // hasRead reports whether the stream has passed end, which was the end of the binlog at a time.
 func hasRead(s *connector.Status, end event.Position, asked time.Time) bool {
 	at := event.Position{File: s.File, Offset: s.Offset, ServerUUID: s.ServerUUID}
-	return at.Reached(&end) || isAtEnd(s) && s.SourceAsked.After(asked)
+	atLaterEnd := isAtEnd(s) && s.SourceAsked.After(asked)
+	return at.Reached(&end) || atLaterEnd
 }
 
 func (h repairHost) Finish() *repair.Finish { return h.finish.Load() }

@@ -28,18 +28,17 @@ func (e *Engine) Status() admin.Report {
 	if e.opts.State == nil {
 		report.StateLocation = factory.StateLocation(e.cfg)
 	}
-	rings := e.server.Status()
 	for _, s := range e.supervisors() {
-		report.Destinations = append(report.Destinations, s.status(destinationStatus(rings, s.name)))
+		report.Destinations = append(report.Destinations, s.status())
 	}
 	return report
 }
 
-func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
+func (s *supervisor) status() admin.Destination {
 	now := s.observe()
 	out := admin.Destination{Name: s.name, State: server.Idle.String(), LagUnknown: true}
 	if now.pipeline != nil {
-		out = now.pipeline.status(ring)
+		out = now.pipeline.status()
 		now.pipeline.addDrift(out.Sinks)
 	}
 	var storeErr error
@@ -72,14 +71,13 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	return out
 }
 
-func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
+func (p *pipeline) status() admin.Destination {
 	p.mu.Lock()
 	startErr := p.startErr
-	if p.final != nil {
-		ring = *p.final
-	}
 	p.mu.Unlock()
+	// The reader comes first. Otherwise a ring that it fills in between would look caught up.
 	main := p.source.Status()
+	ring := p.ring()
 	link := main
 	if ring.State == server.Idle { // a replay may be the only reader
 		for _, r := range p.sinks() {
@@ -135,8 +133,9 @@ func (r *sinkRunner) status(ring server.DestinationStatus, reader connector.Stat
 	id, active := r.client.Identity(), r.publisher.Load().Bridge
 	read, parts := ring.Put, r.replaying.Load()
 	if parts != nil {
-		active, ring = parts.Bridge, destinationStatus(parts.Server.Status(), id.Destination)
+		active = parts.Bridge
 		reader = parts.Source.Status()
+		ring = parts.Server.StatusOf(id.Destination)
 	}
 	var sub server.SubscriptionStatus
 	for _, candidate := range ring.Subscriptions {
@@ -159,9 +158,9 @@ func (r *sinkRunner) status(ring server.DestinationStatus, reader connector.Stat
 	}
 	out.SinkNotes = &admin.SinkNotes{Warnings: slices.Concat(active.Warnings(), r.changed.Warnings(), r.topicWarnings()), AutoRepair: r.mirrors()}
 	addSubscription(&out, &sub)
-	at := progress{client: id.Client, ordinal: unknownOrdinal}
+	at := backlogView{client: id.Client, ordinal: unknownOrdinal}
 	if sub.Identity == id {
-		at = progressOf(&sub)
+		at = viewOf(&sub)
 	} else if halted := r.haltedAt.Load(); halted >= 0 { // and not subscribed again yet
 		out.Ordinal = halted
 		if out.Behind = max(0, read-out.Ordinal); out.Behind >= recovery.NumberingGap {
@@ -205,7 +204,7 @@ func (p *pipeline) clientStatus(ring server.DestinationStatus, reader *connector
 		}
 		out := admin.Sink{Name: sub.Identity.Client, Kind: kind, State: "connected", Error: errcode.Text(errors.Join(sub.Err, sub.SaveErr))}
 		addSubscription(&out, &sub)
-		out.LagSeconds, out.LagUnknown = p.lags.measure(progressOf(&sub), &ring, reader)
+		out.LagSeconds, out.LagUnknown = p.lags.measure(viewOf(&sub), &ring, reader)
 		clients = append(clients, out)
 	}
 	p.lags.forgetClients(clients)
@@ -218,13 +217,4 @@ func addSubscription(out *admin.Sink, sub *server.SubscriptionStatus) {
 	if (sub.SaveErr != nil || sub.Saved < sub.Cursor.Last()) && !sub.SavedAt.IsZero() {
 		out.CursorAge = time.Since(sub.SavedAt).Seconds()
 	}
-}
-
-func destinationStatus(all []server.DestinationStatus, name string) server.DestinationStatus {
-	for _, d := range all {
-		if d.Name == name {
-			return d
-		}
-	}
-	return server.DestinationStatus{}
 }

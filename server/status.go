@@ -18,6 +18,17 @@ func (s *Server) Status() []DestinationStatus {
 	return out
 }
 
+// StatusOf returns a snapshot of one destination, or the zero value if it does not exist.
+func (s *Server) StatusOf(destination string) DestinationStatus {
+	s.mu.RLock()
+	d := s.destinations[destination]
+	s.mu.RUnlock()
+	if d == nil {
+		return DestinationStatus{}
+	}
+	return d.status()
+}
+
 func (d *destination) status() DestinationStatus {
 	d.mu.Lock()
 	defer d.mu.Unlock()

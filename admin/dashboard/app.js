@@ -25,7 +25,7 @@ const byId = (id) => document.getElementById(id);
 const snapshotForm = byId("snapshot").querySelector("form");
 const tableList = new TableList(byId("tables"), model);
 let timer;
-let pressed; // the target under the pointer when it last went down
+let pressed; // the target under the pointer during a click
 let polls = 0;
 let answeredAt; // of the last poll that succeeded
 let failure; // {at, circumstances} of the failed request that the toast shows
@@ -262,8 +262,9 @@ document.addEventListener("pointerdown", (event) => {
 
 document.addEventListener("click", async (event) => {
   const target = targetOf(event);
-  const byPointer = event.detail > 0;
-  if (byPointer && JSON.stringify(target) !== JSON.stringify(pressed)) return; // a poll changed the button during the click
+  const intended = (event.detail > 0 && pressed) || target; // a key or a screen reader moves no pointer
+  pressed = null;
+  if (JSON.stringify(target) !== JSON.stringify(intended)) return; // a poll changed the button during the click
   if ("destination" in target) actions.dismiss();
   try {
     await actions[target.action]?.(target);

@@ -112,8 +112,9 @@ func (r *recoverRun) applyToShown(ctx context.Context, d *config.Destination) (c
 		}
 		if remains {
 			r.output.Unchanged = append(r.output.Unchanged, now)
+		} else if isCovered {
+			changed = true
 		}
-		changed = changed || isCovered && !remains
 	}
 	return changed, nil
 }

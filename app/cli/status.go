@@ -111,7 +111,8 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	}
 	a.field("warning", withoutControls(d.Warning))
 	if d.State != admin.Standby {
-		lag := lagText(d.LagSeconds, d.LagUnknown || !d.LagKnown && d.LagSeconds == 0)
+		measured := d.LagKnown || d.LagSeconds > 0
+		lag := lagText(d.LagSeconds, d.LagUnknown || !measured)
 		if d.LagKnown {
 			lag += fmt.Sprintf(", %d binlog bytes unread", d.LagBytes)
 		}

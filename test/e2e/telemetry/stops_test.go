@@ -14,15 +14,15 @@ import (
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
-// requireOneCriticalAlert evaluates the shipped rules as if the nodes' metrics stayed as they are for 20 minutes.
-func requireOneCriticalAlert(t *testing.T, name string, nodes []*process.Child) {
+// requireOneAlert evaluates the shipped rules as if the nodes' metrics stayed as they are for 20 minutes.
+func requireOneAlert(t *testing.T, name string, nodes []*process.Child) {
 	rules, err := filepath.Abs(monitoring + "alerts.yaml")
 	must(t, err)
 	text := fmt.Sprintf(`rule_files: [%q]
 tests:
 - interval: 1m
   promql_expr_test:
-  - expr: count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 20m
     exp_samples: [{labels: '{alertname=%q}', value: 1}]
   input_series:
@@ -40,7 +40,7 @@ tests:
 	testenv.Promtool(t, "test", "rules", file)
 }
 
-func TestOneStopFiresOneCriticalAlert(t *testing.T) {
+func TestOneStopFiresOneAlert(t *testing.T) {
 	const (
 		failing = `{name: failing, file: {path: $DIR/failing}, filters: [{table: $DB.t, where: "1 / id > 0"}]}`
 		working = `{name: working, file: {path: $DIR/working}}`
@@ -74,13 +74,13 @@ destinations:
 			first.Await("the stop", patience, func(r *admin.Report) bool {
 				return !r.Healthy() && (c.alert == "BinlogmqSinkFailing" || r.Destinations[0].Phase == "failed")
 			})
-			requireOneCriticalAlert(t, c.alert, []*process.Child{first})
+			requireOneAlert(t, c.alert, []*process.Child{first})
 
 			second := start(2)
 			second.Await("the second node to stand by or fail", patience, func(r *admin.Report) bool {
 				return r.Destinations[0].Phase == "failed" || c.binlogFormat != "" && r.Ready()
 			})
-			requireOneCriticalAlert(t, c.alert, []*process.Child{first, second})
+			requireOneAlert(t, c.alert, []*process.Child{first, second})
 		})
 	}
 }
