@@ -128,17 +128,35 @@ func readDocuments(ctx context.Context, changes []change) (map[string]*document,
 	return stored, nil
 }
 
-// writeDocuments stores documents, and deletes the empty ones.
+// maxBulkBytes is half of the smallest request limit of hosted OpenSearch.
+const maxBulkBytes = 5 << 20
+
+// writeDocuments stores documents, and deletes the empty ones. A crash between two of its
+// requests is harmless, because each document has its own version, and the offsets are saved afterwards.
 func writeDocuments(ctx context.Context, documents map[string]*document) error {
-	var lines []any
+	var bulk []byte
 	for id, d := range documents {
 		target := object{"_id": id, "version": d.version, "version_type": "external"}
+		lines := []any{object{"index": target}, d}
 		if d.isEmpty() {
-			lines = append(lines, object{"delete": target})
-		} else {
-			lines = append(lines, object{"index": target}, d)
+			lines = []any{object{"delete": target}}
 		}
+		action, err := encodeLines(lines)
+		if err != nil {
+			return err
+		}
+		if len(bulk) > 0 && len(bulk)+len(action) > maxBulkBytes {
+			if err := writeBulk(ctx, bulk); err != nil {
+				return err
+			}
+			bulk = nil
+		}
+		bulk = append(bulk, action...)
 	}
+	return writeBulk(ctx, bulk)
+}
+
+func writeBulk(ctx context.Context, bulk []byte) error {
 	var answer struct {
 		Items []map[string]struct {
 			ID     string `json:"_id"`
@@ -146,7 +164,7 @@ func writeDocuments(ctx context.Context, documents map[string]*document) error {
 			Error  json.RawMessage
 		}
 	}
-	if err := call(ctx, "POST", writer()+"/_bulk?require_alias=true", &answer, lines...); err != nil {
+	if err := send(ctx, "POST", writer()+"/_bulk?require_alias=true", &answer, bulk); err != nil {
 		return err
 	}
 	for _, item := range answer.Items {
@@ -164,17 +182,30 @@ var errNotFound = errors.New("not found")
 
 // call sends each of lines as a line of JSON, and decodes the response into answer, unless that is nil.
 func call(ctx context.Context, method, path string, answer any, lines ...any) error {
+	body, err := encodeLines(lines)
+	if err != nil {
+		return err
+	}
+	return send(ctx, method, path, answer, body)
+}
+
+func encodeLines(lines []any) ([]byte, error) {
 	var body bytes.Buffer
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false) // a stored item's ID must keep the bytes of its key
 	for _, line := range lines {
 		if err := encoder.Encode(line); err != nil {
-			return err
+			return nil, err
 		}
 	}
+	return body.Bytes(), nil
+}
+
+// send is call for a body that is already encoded.
+func send(ctx context.Context, method, path string, answer any, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(*searchURL, "/")+"/"+path, &body)
+	request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(*searchURL, "/")+"/"+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
