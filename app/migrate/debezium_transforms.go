@@ -107,7 +107,9 @@ func (s smt) translate() {
 		if strings.Contains(o.value, "__") {
 			o.reject("only columns can be removed")
 		}
-		s.sink.add("columns").set("table", "*.*").set("exclude", o.list(",")).set("if_exists", true).set("clear_key", true)
+		if columns := o.list(","); columns != nil {
+			s.sink.add("columns").set("table", "*.*").set("exclude", columns).set("if_exists", true).set("clear_key", true)
+		}
 	case "InsertHeader":
 		s.translateInsertHeader()
 	case "ReadToInsertEvent":

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -14,6 +15,8 @@ const (
 )
 
 var maxwellRule = regexp.MustCompile(`^((?i)include|exclude|blacklist)\s*:\s*` + maxwellName + `\s*\.\s*` + maxwellName + `[\s,]*`)
+
+var wholeMaxwellName = regexp.MustCompile(`^` + maxwellName + `$`)
 
 // tableRules collects Maxwell's rules. As in binlogmq, the last match wins, but nothing overrides the blacklist.
 type tableRules struct {
@@ -72,7 +75,8 @@ func (r *tableRules) addFilter(o *option) {
 func (r *tableRules) addOldOptions() {
 	databases, tables := r.peek("include_dbs"), r.peek("include_tables")
 	if databases.value != "" && tables.value != "" {
-		tables.reject("Maxwell's versions combine it with include_dbs in different ways; set filter instead")
+		tables.reject("Maxwell's versions combine it with include_dbs in different ways; for these tables of these databases, pass --set " +
+			errcode.ShellWord("filter="+r.filterOfOldOptions()))
 	} else if databases.value+tables.value != "" {
 		r.tables = nil
 	}
@@ -85,6 +89,32 @@ func (r *tableRules) addOldOptions() {
 			r.add(tables, action, "*", name)
 		}
 	}
+}
+
+// filterOfOldOptions returns the filter that includes only the tables which both include_dbs and
+// include_tables name. It also has the exclusions, because a filter supersedes all old options.
+func (r *tableRules) filterOfOldOptions() string {
+	names := func(key string) []string {
+		list := r.peek(key).list(",")
+		for i, name := range list {
+			if !wholeMaxwellName.MatchString(name) {
+				list[i] = "`" + name + "`"
+			}
+		}
+		return list
+	}
+	rules := []string{"exclude: *.*"}
+	add := func(action string, databases, tables []string) {
+		if r.spend(stepsPerPattern * len(databases) * len(tables)) {
+			rules = append(rules, product([]string{action}, ": ", product(databases, ".", tables))...)
+		}
+	}
+	add("include", names("include_dbs"), names("include_tables"))
+	for _, action := range []string{"exclude", "blacklist"} {
+		add(action, names(action+"_dbs"), []string{"*"})
+		add(action, []string{"*"}, names(action+"_tables"))
+	}
+	return strings.Join(rules, ", ")
 }
 
 func (r *tableRules) add(o *option, action, database, table string) {
