@@ -20,6 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -110,7 +111,7 @@ func (o *Operator) inspect(ctx context.Context, read func(context.Context, state
 	if store == nil {
 		store = new(meta.Memory)
 	}
-	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
+	ctx, cancel := silence.Limit(ctx, state.Timeout) // the reads grow with the number of destinations
 	defer cancel()
 	err = factory.ExplainStateTimeout(&cfg, read(ctx, store))
 	return factory.StateLocation(&cfg), errors.Join(err, release())

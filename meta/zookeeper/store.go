@@ -26,6 +26,7 @@ import (
 	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/meta"
 	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
@@ -523,6 +524,7 @@ func (s *Store) List(ctx context.Context, destination string) ([]meta.Identity, 
 		if err != nil {
 			return nil, err
 		}
+		silence.Progress(ctx)
 		for _, name := range names {
 			c, ok := meta.Unescape(name)
 			if id := (meta.Identity{Destination: d, Client: c}); ok && id.Validate() == nil {
