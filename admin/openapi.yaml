@@ -696,7 +696,7 @@ components:
       type: object
       properties:
         sink: {type: string, description: "only the stops that affect this sink"}
-        choice: {type: string, description: "the name of a listed choice; none changes nothing; with differ, verify reports differences in the selected tables"}
+        choice: {type: string, description: "the name of a listed choice; an unknown name gets 400; none changes nothing; with differ, verify reports differences in the selected tables"}
         stops: {type: array, items: {type: string}, description: "IDs of the reviewed stops; only those are changed, and the answer is 409 if one is gone"}
         tables: {type: array, items: {type: string}, description: "table patterns for the choices acknowledge and delete, where none means all; required for adopt"}
         exact: {type: boolean, x-internal: true, description: "a pattern selects only the record that is written like it, and never that of an outbox"}

@@ -22,6 +22,9 @@ func (e *Engine) Recover(ctx context.Context, destination string, request admin.
 	if err != nil {
 		return result, err
 	}
+	if err := recovery.CheckName(request.Choice); err != nil {
+		return result, err
+	}
 	if request.Choice == recovery.Retry {
 		mysqldial.EndPauses() // first, because the rest needs the state store
 		if slices.Equal(request.Stops, []string{mysqldial.PauseID}) {

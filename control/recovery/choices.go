@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -35,6 +36,14 @@ const (
 
 // Names lists all choices.
 var Names = []string{Retry, TakeOver, StartNew, Reconciled, ReloadSchema, Reset, Continue, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget, drift.Acknowledge, drift.ApproveDelete, drift.Adopt}
+
+// CheckName refuses the name of a choice that no request may have. "" only lists the choices.
+func CheckName(choice string) error {
+	if choice == "" || drift.IsChoice(choice) || slices.Contains(Names, choice) {
+		return nil
+	}
+	return errcode.ControlChoiceInvalid.Errorf("%w: there is no choice %.64q; fix: choose one of: %s", admin.ErrOrder, choice, strings.Join(Names, ", "))
+}
 
 // Choice is one way to end a failure.
 type Choice struct {

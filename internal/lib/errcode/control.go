@@ -24,7 +24,7 @@ var (
 		"The position of a rewind is not before the sink's cursor, or there is nothing to rewind or cancel.",
 		"Choose a position before the one in `binlogmq cursor show`.")
 	ControlChoiceInvalid = define("CONTROL_CHOICE_INVALID", OnlyDelays,
-		"The choice does not apply to what has stopped, or the failure has changed since it was listed.",
+		"The choice is unknown or does not apply to what has stopped, or the failure has changed since it was listed.",
 		"List the current choices with `binlogmq recover`.")
 	ControlOtherState = define("CONTROL_OTHER_STATE", OnlyDelays,
 		"The process at `admin.listen` uses other saved state than the command's configuration names, so it belongs to another deployment.",
