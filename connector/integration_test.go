@@ -975,7 +975,7 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 				{[]string{db + ".order_*", db + "0.*"}, false, db + ".order_* " + db + "0.*", true},
 				{[]string{db + ".*", "!" + db + `\.order.*`}, false, "!" + db + `\.order.*`, false},
 				{[]string{db + ".*", "!*.*"}, false, "", true},
-				{[]string{db + ".view_*"}, false, db + ".view_*", true},
+				{[]string{db + ".view_*"}, false, db + ".view_* matches a view, but no table", true},
 				{[]string{db + ".*"}, true, "", false},
 				{[]string{db + ".history"}, false, map[bool]string{false: db + ".history"}[versioned], !versioned},
 			} {

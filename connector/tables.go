@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/check"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
@@ -91,6 +92,23 @@ func (c *Connector) Unmet(ctx context.Context, lists ...[]string) (patterns []st
 		break
 	}
 	return patterns, nil
+}
+
+// ViewHint is the advice for a pattern that matches only views.
+const ViewHint = check.ViewHint
+
+// MatchingViews returns those of the patterns that match a view. It returns none if the source does not answer.
+func (c *Connector) MatchingViews(ctx context.Context, patterns []string) []string {
+	if len(patterns) == 0 {
+		return nil
+	}
+	s, sv, err := c.servers.Connect(ctx)
+	if err != nil {
+		return nil
+	}
+	defer s.Close()
+	s.Timeout = source.CatalogTimeout
+	return s.MatchingViews(ctx, sv, patterns)
 }
 
 // captured lists the captured tables that exist now and that the user may see.

@@ -40,8 +40,12 @@ func (k *inspection) tables(ctx context.Context) error {
 			captured = append(captured, ddl.Name{Schema: database, Table: table})
 		}
 	}
-	for _, pattern := range filter.Unmet(all) {
+	unmet := filter.Unmet(all)
+	views := k.s.MatchingViews(ctx, k.sv, unmet)
+	for _, pattern := range unmet {
 		switch {
+		case slices.Contains(views, pattern):
+			k.add(Warning, ViewHint, "tables: %s matches a view, but no table", pattern)
 		case isExclusion(pattern):
 			k.add(Warning, patternHint, "tables: exclusion %s matches no table", pattern)
 		case k.s.OnlyEmptyDatabases(ctx, k.sv, pattern):
@@ -79,6 +83,9 @@ func (k *inspection) historySize(ctx context.Context) error {
 }
 
 const patternHint = "check spelling, letter case, spaces and quotes (the only wildcards are * and ?), unless the table does not exist yet or the account cannot see it"
+
+// ViewHint is the advice for a pattern that matches only views.
+const ViewHint = "name the tables that the view reads, because the binlog has no rows of a view"
 
 func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpace(pattern), "!") }
 

@@ -13,7 +13,29 @@ import (
 
 // TableNames lists all tables that the user may see, by schema and name.
 func (s *Session) TableNames(ctx context.Context) (iter.Seq2[string, string], error) {
-	r, err := s.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED') ORDER BY 1, 2")
+	return s.namesOfTypes(ctx, "'BASE TABLE','SYSTEM VERSIONED'")
+}
+
+// MatchingViews returns those of the patterns that match a view. It returns none if the query fails.
+func (s *Session) MatchingViews(ctx context.Context, sv *Server, patterns []string) (matching []string) {
+	if len(patterns) == 0 {
+		return nil
+	}
+	views, err := s.namesOfTypes(ctx, "'VIEW'")
+	if err != nil {
+		return nil
+	}
+	for _, pattern := range patterns {
+		f, err := tablefilter.New([]string{pattern})
+		if err == nil && !slices.Contains(f.For(sv.Caseless()).Unmet(views), pattern) {
+			matching = append(matching, pattern)
+		}
+	}
+	return matching
+}
+
+func (s *Session) namesOfTypes(ctx context.Context, types string) (iter.Seq2[string, string], error) {
+	r, err := s.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE IN ("+types+") ORDER BY 1, 2")
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
@@ -145,9 +146,13 @@ func (c *checker) sinkTables(ctx context.Context, d *state.Destination, s *confi
 		lists = append(lists, []string{k.Table})
 	}
 	unmatched, _ := source.Unmet(ctx, lists...)
+	views := source.MatchingViews(ctx, unmatched)
 	for _, pattern := range unmatched {
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("tables or key_columns: %s matches no captured table", pattern),
-			Fix: "correct the pattern, unless the table will be created later"})
+		problem, fix := "matches no captured table", "correct the pattern, unless the table will be created later"
+		if slices.Contains(views, pattern) {
+			problem, fix = "matches a view, but no captured table", connector.ViewHint
+		}
+		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("tables or key_columns: %s %s", pattern, problem), Fix: fix})
 	}
 }
 
