@@ -279,4 +279,8 @@ func TestPasswordIsNotSentInClearText(t *testing.T) {
 	if seen.String() != "" {
 		t.Errorf("the server got %q", seen)
 	}
+	checkSays(t, s.withTLS("false"), 1) // the stand-in hangs up after the password
+	if !strings.Contains(seen.String(), secret) {
+		t.Error("tls: false does not send the password to a loopback address")
+	}
 }

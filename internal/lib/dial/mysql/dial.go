@@ -163,7 +163,7 @@ func (d Dialer) answer(ctx context.Context, address string, socket net.Conn, g g
 		conf, raw.encryption = d.chooseTLS(address, socket.RemoteAddr(), g)
 	}
 	network := socket.LocalAddr().Network()
-	if conf == nil && network != "unix" {
+	if conf == nil && !d.allowsClearPassword(socket.RemoteAddr()) {
 		raw.secret = d.Password
 	}
 	conn, err := client.ConnectWithDialer(ctx, network, address, d.User, d.Password, "", func(context.Context, string, string) (net.Conn, error) {

@@ -62,6 +62,14 @@ func (d Dialer) chooseTLS(address string, remote net.Addr, g greeting) (*tls.Con
 	return optionalTLS, Encryption{}
 }
 
+// allowsClearPassword reports whether a connection without TLS may carry the password itself.
+// A proxy on this host, such as that of Cloud SQL, offers no TLS and encrypts the rest of the way.
+// But a loopback address can also be a plain relay, so the user must have turned TLS off.
+func (d Dialer) allowsClearPassword(remote net.Addr) bool {
+	tcp, isTCP := remote.(*net.TCPAddr)
+	return !isTCP || d.DisableTLS && tcp.IP.IsLoopback()
+}
+
 func describeTLS(conf *tls.Config, c *tls.Conn) Encryption {
 	verdict := ", and the server is verified"
 	if conf.InsecureSkipVerify && conf.VerifyConnection == nil {
@@ -108,15 +116,20 @@ func IsTLSError(err error) bool {
 // TLSFix returns advice for a login that needs TLS or could not negotiate it, and otherwise "".
 // key is the path of the tls section.
 func TLSFix(err error, key string) string {
-	if ServerCode(err) == InsecureTransport || errors.Is(err, ErrClearPassword) {
+	if ServerCode(err) == InsecureTransport {
 		return "enable TLS on the server, and do not set " + key + " to false"
+	}
+	if errors.Is(err, ErrClearPassword) {
+		return "enable TLS on the server, or use a Unix socket; set " + key + " to false only for an encrypting proxy on a loopback address"
 	}
 	failed, ok := errors.AsType[*handshakeError](err)
 	switch {
 	case !ok:
 		return ""
-	case failed.optional:
-		return "enable TLS 1.2 with an ECDHE cipher on the server, or set " + key + " to false to connect in clear text"
+	case credential.RefusesCertificate(err.Error()):
+		return credential.CertificateFix
+	case failed.optional: // a server also fails the handshake if Go cannot use the key of its certificate
+		return "give the server TLS 1.2, an ECDHE cipher and a certificate with a plain RSA or P-256 key, or set " + key + " to false to connect in clear text"
 	case !IsTLSError(failed.error) || strings.Contains(err.Error(), "does not look like a TLS handshake"):
 		// The server has hung up, or has sent MySQL's "Bad handshake" in place of a TLS alert.
 		return "the server lacks the protocol TLS 1.2 or an ECDHE cipher; enable them there, or set " + key + ".allow_legacy: true"

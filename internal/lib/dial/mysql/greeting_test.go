@@ -49,7 +49,9 @@ func FuzzGreeting(f *testing.F) {
 // standIn asks each login for its password in clear text, and accepts it. It hangs up at its first handshakes.
 type standIn struct {
 	version    string
+	withoutTLS bool
 	hangUps    int64
+	edit       func(certificate []byte) // may be nil
 	handshakes atomic.Int64
 	passwords  atomic.Int64
 }
@@ -59,6 +61,9 @@ func (s *standIn) listen(t *testing.T, network, address string) string {
 	pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if s.edit != nil {
+		s.edit(pair.Certificate[0])
 	}
 	listener, err := net.Listen(network, address)
 	if err != nil {
@@ -82,7 +87,12 @@ func (s *standIn) listen(t *testing.T, network, address string) string {
 func (s *standIn) serve(raw net.Conn, conf *tls.Config) {
 	c := packet.NewTLSConn(raw) // unbuffered
 	send := func(payload []byte) { _ = c.WritePacket(slices.Concat(make([]byte, 4), payload)) }
-	send(greetingOf(s.version))
+	greeting := greetingOf(s.version)
+	if s.withoutTLS {
+		flags := greeting[len(greeting)-31:]
+		binary.LittleEndian.PutUint16(flags, binary.LittleEndian.Uint16(flags)&^uint16(mysql.CLIENT_SSL))
+	}
+	send(greeting)
 	const sslRequestBytes = 32
 	if answer, _ := c.ReadPacket(); len(answer) == sslRequestBytes {
 		if s.handshakes.Add(1) <= s.hangUps {
@@ -136,17 +146,19 @@ func TestFallingBackToClearText(t *testing.T) {
 	}
 }
 
-func TestClearPasswordNeedsTLSOrASocket(t *testing.T) {
+func TestClearPasswordNeedsTLSOrALocalServer(t *testing.T) {
 	for _, c := range []struct {
 		network, address string
-		disable          bool
+		proxy, disable   bool // a proxy offers no TLS
 		want             error
 	}{
-		{"tcp", "127.0.0.1:0", false, nil},
-		{"tcp", "127.0.0.1:0", true, ErrClearPassword},
-		{"unix", filepath.Join(t.TempDir(), "s"), true, nil},
+		{"tcp", "127.0.0.1:0", false, false, nil},
+		{"tcp", "127.0.0.1:0", true, false, ErrClearPassword},
+		{"tcp", "127.0.0.1:0", true, true, nil},
+		{"unix", filepath.Join(t.TempDir(), "s"), true, false, nil},
+		{"unix", filepath.Join(t.TempDir(), "s"), false, true, nil},
 	} {
-		server := &standIn{version: "8.4.2"}
+		server := &standIn{version: "8.4.2", withoutTLS: c.proxy}
 		conn, err := Dialer{User: "u", Password: "p", DisableTLS: c.disable}.Dial(t.Context(), server.listen(t, c.network, c.address))
 		if sent := server.passwords.Load() > 0; !errors.Is(err, c.want) || sent != (c.want == nil) {
 			t.Errorf("%+v: sent %t, %v", c, sent, err)
