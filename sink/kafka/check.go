@@ -224,11 +224,11 @@ func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 		c.add(sink.SeverityWarning, where, fmt.Sprintf("the topic keeps its partition count of %d, although kafka.topics.partitions is %d", len(t.Partitions), want),
 			"the setting applies only to new topics; publish to a new one, because adding partitions moves keys")
 	}
-	var more string // replicas that are to be had
-	if replicas == 1 {
-		more = c.replicate(res, t) + "\n"
+	var addReplicas []string
+	if replicas > 0 && replicas < safeReplicas {
+		addReplicas = []string{c.replicate(res, t)}
 	}
-	c.settings(res, t.Name, replicas, more)
+	c.settings(res, t.Name, replicas, addReplicas)
 }
 
 // unreplicated warns of too few replicas. With a single broker, nothing can be done about that.
@@ -269,7 +269,7 @@ func (c *checker) replicate(res *metadata.Response, t *metadata.ResponseTopic) s
 		plan.Partitions = append(plan.Partitions, replicas{t.Name, p.PartitionIndex, on})
 	}
 	if len(brokers) < safeReplicas {
-		return fmt.Sprintf("the cluster has %d of the %d brokers required: add the others; binlogmq check then shows how to add replicas. Afterwards, run:", len(brokers), safeReplicas)
+		return fmt.Sprintf("the cluster has %d of the %d brokers required: add the others; binlogmq check then shows how to add replicas", len(brokers), safeReplicas)
 	}
 	text, _ := json.Marshal(plan) // of these types it cannot fail
 	return "echo '" + string(text) + "' > replicas.json\n" + c.s.commands.line("kafka-reassign-partitions.sh", "--execute --reassignment-json-file replicas.json")
@@ -346,15 +346,19 @@ func (c *checker) plannedTopic(res *metadata.Response, where string, r creation)
 	}
 }
 
-// settings looks at a topic's settings. more is how to have more replicas, where there is but one.
-func (c *checker) settings(res *metadata.Response, name string, replicas int, more string) {
+// settings looks at a topic's settings. addReplicas has the step that gives it enough replicas, if it lacks some.
+func (c *checker) settings(res *metadata.Response, name string, replicas int, addReplicas []string) {
 	where := "topic " + name
 	conf, err := c.s.describeOnce(c.ctx, name)
 	minISR := number(conf, configMinISR, 0) // 0: not known
-	remedy := strings.TrimSpace(more)
-	if minISR < 2 || more == "" {
-		remedy = more + c.s.commands.alter(name, configMinISR+"=2")
+	// No min.insync.replicas suits two replicas: 1 can lose messages, and 2 stops with either broker.
+	// So the advice is always a third replica, and the setting changes only once the brokers for it exist.
+	steps := addReplicas
+	awaitsBrokers := addReplicas != nil && len(res.Brokers) < safeReplicas
+	if minISR != 2 && !awaitsBrokers {
+		steps = append(steps, c.s.commands.alter(name, configMinISR+"=2"))
 	}
+	remedy := strings.Join(steps, "\n")
 	if replicas == 1 {
 		c.unreplicated(res, where, "the replication factor is 1: one disk failure loses confirmed messages", remedy)
 	}
@@ -373,9 +377,9 @@ func (c *checker) settings(res *metadata.Response, name string, replicas int, mo
 	case int(n) > max(replicas, 1) && c.level < levelCapsMinISR:
 		c.fail(errcode.KafkaReplicasUnavailable, where, fmt.Sprintf("min.insync.replicas is %d, but there are %d replicas: Kafka before 3.7 rejects every write", n, replicas), alter(fmt.Sprintf("%s=%d", configMinISR, max(replicas-1, 1))))
 	case replicas > 1 && n == 1:
-		c.add(sink.SeverityWarning, where, "min.insync.replicas is 1: a leader failure can lose confirmed messages", alter(configMinISR+"=2"))
+		c.add(sink.SeverityWarning, where, "min.insync.replicas is 1: a leader failure can lose confirmed messages", remedy)
 	case replicas > 1 && int(n) >= replicas:
-		c.add(sink.SeverityWarning, where, fmt.Sprintf("min.insync.replicas is %d of %d replicas: one broker down stops the sink", n, replicas), alter(fmt.Sprintf("%s=%d", configMinISR, replicas-1)))
+		c.add(sink.SeverityWarning, where, fmt.Sprintf("min.insync.replicas is %d of %d replicas: one broker down stops the sink", n, replicas), remedy)
 	}
 	if conf[configUnclean] == "true" {
 		c.add(sink.SeverityWarning, where, "unclean leader election is on: confirmed messages can be lost when a broker dies", alter(configUnclean+"=false"))
