@@ -210,9 +210,7 @@ func (x *Writer) resolveRoute(p *plan, route string) (*target, error) {
 // admit counts a topic toward its rule's limit. The list only grows within an
 // epoch and is saved before the next send, so a replay decides alike (I5).
 func (box *outboxPlan) admit(topic string) error {
-	collides := func(other string) bool {
-		return strings.ReplaceAll(other, ".", "_") == strings.ReplaceAll(topic, ".", "_")
-	}
+	collides := func(other string) bool { return FoldKafkaTopic(other) == FoldKafkaTopic(topic) }
 	return box.planner.topics.AddOutboxTopic(box.Table, topic, func(used []string) error {
 		switch {
 		case len(used) >= box.MaxTopics:

@@ -256,7 +256,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 		p.merges.NoteTable(t, topic)
 	}
 	if pl.to, err = p.resolve(ctx, topic, p.o.MaxMessageBytes); err != nil {
-		return nil, err
+		return nil, stopAtCollision(t, topic, err)
 	}
 	// I5: a row without key takes its table as partition key.
 	pl.to.home = partition(pl.name, pl.to.partitions)

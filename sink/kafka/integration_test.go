@@ -577,7 +577,7 @@ func TestTopicsThatKafkaTakesForOne(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := s.Partitions(ctx, other); err == nil || !strings.Contains(err.Error(), other) || !strings.Contains(err.Error(), one) || !strings.Contains(err.Error(), "change the sink's topic template") {
+	if _, err := s.Partitions(ctx, other); err == nil || !strings.Contains(err.Error(), other) || !strings.Contains(err.Error(), one) || !strings.Contains(err.Error(), "with a route") {
 		t.Errorf("error %v", err)
 	}
 	reported := false
@@ -586,7 +586,7 @@ func TestTopicsThatKafkaTakesForOne(t *testing.T) {
 			continue
 		}
 		reported = true
-		if f.Severity != sink.SeverityError || !strings.Contains(f.What, one) || !strings.Contains(f.Remedy, "change the sink's topic template") || strings.Contains(f.Remedy, "--create") {
+		if f.Severity != sink.SeverityError || !strings.Contains(f.What, one) || !strings.Contains(f.Remedy, "with a route") || strings.Contains(f.Remedy, "--create") {
 			t.Errorf("%+v", f)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // collisionRemedy applies to a name that collides with an existing topic.
-const collisionRemedy = "change the sink's topic template or exclude one of the two tables, because Kafka treats . and _ in topic names as equal"
+const collisionRemedy = "choose another name, for a table with a route {table: DATABASE.TABLE, topic: NAME}, because Kafka treats . and _ as equal"
 
 // serverlessRemedy applies to INVALID_REQUEST for a compacted topic.
 const serverlessRemedy = "MSK Serverless allows only 120 partitions of compacted topics; there, lower kafka.topics.partitions or raise the quota"
@@ -223,6 +223,12 @@ func (ta *topicAdmin) create(ctx context.Context, meta *metadata.Response, name 
 	return err
 }
 
+// finalTopicError stops the sink at a topic that cannot be created.
+type finalTopicError struct{ error }
+
+func (e *finalTopicError) Unwrap() error   { return e.error }
+func (e *finalTopicError) Permanent() bool { return true }
+
 func (ta *topicAdmin) createError(name string, r creation) error {
 	err := topicError(name, fmt.Errorf("create: %w", &wire.Error{Code: r.ErrorCode, Message: r.ErrorMessage}))
 	switch r.ErrorCode {
@@ -234,8 +240,8 @@ func (ta *topicAdmin) createError(name string, r creation) error {
 		if ta.isInternal(name) || compacts(ta.configs(name)) {
 			err = fmt.Errorf("%w; fix: %s", err, serverlessRemedy)
 		}
-	case wire.CodeInvalidTopic: // the name was validated, so it collides
-		err = errcode.KafkaTopicName.Errorf("%w; fix: %s", err, collisionRemedy)
+	case wire.CodeInvalidTopic: // the name was validated, so it collides, and no retry can help
+		err = &finalTopicError{errcode.KafkaTopicName.Errorf("%w; fix: %s", err, collisionRemedy)}
 	}
 	return errcode.KafkaTopicCreate.Wrap(err)
 }

@@ -93,6 +93,8 @@ type checker struct {
 	topicUsers map[topicUse]string
 	hiddenKeys map[connector.TableName]bool // of the current sink
 
+	kafkaTopics map[kafkaName]sinkTopic // of the sinks so far; see topicCollisions
+
 	indexBytes int64 // estimated for the sinks so far
 
 	pulsarNeeds []pulsarsetup.Namespace

@@ -94,6 +94,10 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	fill := fillInputs{tables: tables}
 	c.lasting(func() {
 		uses := c.declareTopics(name, s, p.Sink)
+		c.step(ctx, "topic names", func(ctx context.Context) {
+			reported := c.topicCollisions(ctx, name, s, p.Sink, allTopics)
+			topics = slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return slices.Contains(reported, topic) })
+		})
 		c.step(ctx, "all topics", func(ctx context.Context) { c.broker(ctx, p.Sink, topics) })
 		if len(s.Partitioning) > 0 && len(topics) < maxCheckedTopics && !c.sectionFailed() {
 			c.step(ctx, "partition counts", func(ctx context.Context) { counts = partitionCounts(ctx, p.Sink, topics) })

@@ -27,8 +27,8 @@ var (
 		"A topic was deleted while messages still go to it.",
 		"Set `kafka.topics.recreate: true` to continue in a new topic, or exclude its tables from the sink. A snapshot publishes the existing rows again.")
 	KafkaTopicName = define("KAFKA_TOPIC_NAME", NeedsEdit|OnlyDelays,
-		"A topic name is invalid, or differs from an existing one only in `.` and `_`.",
-		"Change the sink's `topic` template, or exclude one of the tables.")
+		"A topic name is invalid, or differs from another one only in `.` and `_`, which Kafka treats as equal. The sink never renames such a topic by itself.",
+		"Add the [route](rules.md#routes) that the error prints, and reload. Or change the sink's `topic` template, or exclude one of the tables.")
 	KafkaTopicCreate = define("KAFKA_TOPIC_CREATE", OnlyDelays,
 		"The cluster refused to create a topic. MSK Serverless answers INVALID_REQUEST beyond 120 partitions of compacted topics per cluster.",
 		"Adjust the partitions, replication factor or configs in `kafka.topics`, or create the topic yourself.")
