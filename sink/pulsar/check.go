@@ -28,6 +28,7 @@ func (s *Sink) Check(ctx context.Context, extra ...string) []sink.Finding {
 	templates := slices.Concat(s.opt.CheckTopics, extra)
 	c.checkTemplates(templates)
 	namespaces, topics := targets(templates)
+	c.topics = topics
 	back, err := s.connect()
 	if err != nil {
 		c.addError(sink.SeverityError, s.opt.URL, err)
@@ -84,6 +85,7 @@ type checker struct {
 	sink     *Sink
 	opt      *Options
 	admin    *admin
+	topics   []topicName
 	reached  map[string]bool // namespaces that exist and admit the role
 	notAdmin map[string]bool // namespaces that the role may not administer
 	policies map[string]namespacePolicies
@@ -159,6 +161,8 @@ func (c *checker) checkAccess(ctx context.Context, back backend, ns string) bool
 // checkHold creates the subscription on the test topic, where it stays.
 func (c *checker) checkHold(ctx context.Context, ns, topic string) {
 	switch err := c.sink.marker.client.ReleaseAll(ctx, topic); {
+	case wire.Code(err) == wire.CodeNoSubscription:
+		c.checkPreparedHolds(ctx, ns)
 	case isRefused(err):
 		c.addError(sink.SeverityError, ns, holdDenied(topic, err))
 	case err != nil:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
+	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -420,6 +421,9 @@ func holdDenied(where string, err error) *DeliveryError {
 	allow := "allow the durable Failover subscription " + wire.HoldSubscription + " in namespace " + namespaceOf(where)
 	if needsRolePrefix(err) || wire.Code(err) == wire.CodeAuthorization || isConsumerLimit(err) {
 		allow = readRemedy(err, namespaceOf(where))
+	}
+	if wire.Code(err) == wire.CodeNoSubscription {
+		allow = "run `" + pulsarsetup.Subscribe(topicOf(where).full, wire.HoldSubscription) + "`"
 	}
 	return &DeliveryError{Code: string(errcode.PulsarHoldDenied), Topic: where,
 		Err:    fmt.Errorf("the sink may not subscribe, so it cannot keep messages for later consumers: %w", err),

@@ -223,6 +223,16 @@ func Create(topic string, partitions int32) string {
 	return command("topics create", topic)
 }
 
+// Subscribe returns the command that creates a subscription on all partitions of a topic.
+func Subscribe(topic, subscription string) string {
+	return command("topics create-subscription -s "+subscription, topic)
+}
+
+// AutoSubscribe returns the command that lets clients create their subscriptions.
+func AutoSubscribe(namespace string) string {
+	return command("namespaces set-auto-subscription-creation --enable", namespace)
+}
+
 // Deduplicate returns the command that turns deduplication on.
 func Deduplicate(namespace string) string {
 	return command("namespaces set-deduplication", namespace) + " --enable"

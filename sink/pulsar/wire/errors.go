@@ -15,16 +15,16 @@ const (
 	CodeConsumerBusy    = 5 // the topic or subscription has reached its consumer limit
 	CodeChecksum        = 9
 	CodeTopicNotFound   = 11
+	CodeNoSubscription  = 12 // and the broker may not create it
 	CodeTopicTerminated = 15
 	CodeProducerBusy    = 16
 	CodeNotAllowed      = 22 // for a message: larger than the topic's own limit
 	CodeProducerFenced  = 25
 
-	codeQuotaHold            = 7
-	codeQuotaException       = 8
-	codeSubscriptionNotFound = 12
-	codeIncompatibleSchema   = 18
-	codeLocal                = -1
+	codeQuotaHold          = 7
+	codeQuotaException     = 8
+	codeIncompatibleSchema = 18
+	codeLocal              = -1
 )
 
 const (
@@ -89,7 +89,7 @@ func Refused(err error) bool { return Code(err) == CodeNotAllowed }
 func Forbidden(err error) bool {
 	switch Code(err) {
 	case CodeAuthorization, CodeNotAllowed, CodeConsumerBusy, CodeTopicNotFound, CodeTopicTerminated,
-		codeQuotaHold, codeQuotaException, codeSubscriptionNotFound, codeIncompatibleSchema:
+		codeQuotaHold, codeQuotaException, CodeNoSubscription, codeIncompatibleSchema:
 		return true
 	}
 	return false
