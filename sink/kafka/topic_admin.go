@@ -223,14 +223,9 @@ func (ta *topicAdmin) create(ctx context.Context, meta *metadata.Response, name 
 	return err
 }
 
-// finalTopicError stops the sink at a topic that cannot be created.
-type finalTopicError struct{ error }
-
-func (e *finalTopicError) Unwrap() error   { return e.error }
-func (e *finalTopicError) Permanent() bool { return true }
-
 func (ta *topicAdmin) createError(name string, r creation) error {
-	err := topicError(name, fmt.Errorf("create: %w", &wire.Error{Code: r.ErrorCode, Message: r.ErrorMessage}))
+	refused := &wire.Error{Code: r.ErrorCode, Message: r.ErrorMessage}
+	err := topicError(name, fmt.Errorf("create: %w", refused))
 	switch r.ErrorCode {
 	case wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth:
 		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s, or create the topic yourself", err, ta.commands.grant(name, "Create"))
@@ -241,7 +236,7 @@ func (ta *topicAdmin) createError(name string, r creation) error {
 			err = fmt.Errorf("%w; fix: %s", err, serverlessRemedy)
 		}
 	case wire.CodeInvalidTopic: // the name was validated, so it collides, and no retry can help
-		err = &finalTopicError{errcode.KafkaTopicName.Errorf("%w; fix: %s", err, collisionRemedy)}
+		return stopError(errcode.KafkaTopicName, wire.PartitionID{}, fmt.Errorf("cannot create %s: %w", name, refused), collisionRemedy)
 	}
 	return errcode.KafkaTopicCreate.Wrap(err)
 }
