@@ -41,7 +41,7 @@ func TestExportEndsOnlyAfterSilence(t *testing.T) {
 			}
 		}
 		o := &Operator{Config: new(config.Config), Drivers: &factory.Drivers{State: func() meta.Backend { return metatest.Layered(store, 1<<20) }}}
-		o.Config.Meta.MySQL = new(config.MySQLMeta) // so that no running process is looked for
+		o.Config.Meta.MySQL = new(config.MetaMySQL) // so that no running process is looked for
 
 		var out bytes.Buffer
 		if err := o.ExportCursors(t.Context(), "", &out); err != nil {

@@ -274,12 +274,13 @@ func TestPasswordIsNotSentInClearText(t *testing.T) {
 		_ = c.WritePacket([]byte("....\xfe" + mysql.AUTH_CLEAR_PASSWORD + "\x00"))
 		answer, _ := c.ReadPacket()
 		_, _ = seen.Write(answer)
+		_ = c.WritePacket([]byte("....\xff\x15\x04#28000Access denied")) // error 1045
 	})
 	checkSays(t, s.text(), 1, "[SOURCE_TLS]", "asks for the password in clear text", "enable TLS on the server")
 	if seen.String() != "" {
 		t.Errorf("the server got %q", seen)
 	}
-	checkSays(t, s.withTLS("false"), 1) // the stand-in hangs up after the password
+	checkSays(t, s.withTLS("false"), 1, "[SOURCE_LOGIN_FAILED]") // the stand-in has judged the password
 	if !strings.Contains(seen.String(), secret) {
 		t.Error("tls: false does not send the password to a loopback address")
 	}
