@@ -67,7 +67,8 @@ func (d Dialer) chooseTLS(address string, remote net.Addr, g greeting) (*tls.Con
 // But a loopback address can also be a plain relay, so the user must have turned TLS off.
 func (d Dialer) allowsClearPassword(remote net.Addr) bool {
 	tcp, isTCP := remote.(*net.TCPAddr)
-	return !isTCP || d.DisableTLS && tcp.IP.IsLoopback()
+	localProxy := isTCP && tcp.IP.IsLoopback() && d.DisableTLS
+	return !isTCP || localProxy
 }
 
 func describeTLS(conf *tls.Config, c *tls.Conn) Encryption {
