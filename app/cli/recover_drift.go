@@ -41,8 +41,6 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 		return err
 	}
 	out := &r.output
-	// Only the file can end the record of a held-back table that still exists.
-	out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool { return d.Cause == string(event.DriftHeldBack) && !d.Dropped })
 	if r.choice == drift.ApproveDelete {
 		// The fix of a kept table is this choice too, but it applies only to tables that are named.
 		isNamedFix := func(fix string) bool {

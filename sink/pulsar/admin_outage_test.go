@@ -65,9 +65,9 @@ func TestSilentAdminIsNotAskedForAWhile(t *testing.T) {
 
 func TestTopicInUseFlowsWithoutAdmin(t *testing.T) {
 	c, ctx := newCluster(), limit(t)
-	var r sinktest.Recorder
+	r := sinktest.NewRecorder(nil)
 	publish := func(s *Sink, first int64) {
-		_, err := s.Publish(ctx, sinktest.Messages(&r, topic, 0, first, 3))
+		_, err := s.Publish(ctx, sinktest.Messages(r, topic, 0, first, 3))
 		must(t, err)
 		must(t, s.Flush(ctx))
 	}

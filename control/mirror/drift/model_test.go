@@ -632,6 +632,7 @@ func TestModel(t *testing.T) {
 		w := newWorld(t, seed, sent)
 		w.apply(OutboxGap{Outbox: SinkTable{Sink: "events", Schema: "shop", Table: "outbox"}, Cause: event.DriftSkipped})
 		w.apply(HeldBack{Sink: "events", Schema: "shop", Table: "cards_bak", Reason: "a copy"})
+		w.apply(HeldBackRows{Table: SinkTable{Sink: "events", Schema: "shop", Table: "cards_bak"}})
 		for range 20 + seed%200 {
 			w.randomStep()
 			w.checkEvidence()

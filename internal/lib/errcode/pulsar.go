@@ -16,7 +16,7 @@ var (
 		"Check `pulsar.token`. Run `pulsar-admin namespaces grant-permission NAMESPACE --role ROLE --actions produce,consume`.")
 	PulsarHoldDenied = define("PULSAR_HOLD_DENIED", KindExternal|NeedsEdit|OnlyDelays|ConcernsNode|Temporary,
 		"The broker refuses the subscription that keeps messages for later consumers, so the sink publishes nothing to that topic. The sink retries.",
-		"Grant the role `consume`, and allow the durable Failover subscription `binlogmq-hold`. If only administrators may create subscriptions, run the commands that `check` prints. Or set `pulsar.hold: false`, if a retention or an existing subscription keeps the messages.")
+		"Grant the role `consume`, and allow the durable Failover subscription `binlogmq-hold`, or create it with the commands that `check` prints. Or set `pulsar.hold: false`, if a retention or an existing subscription keeps the messages.")
 	PulsarSetupNeeded = define("PULSAR_SETUP_NEEDED", OnlyDelays,
 		"The sink's role may not prepare its namespace or topics.",
 		"Give an administrator the commands that `binlogmq check` prints on standard error.")

@@ -10,7 +10,7 @@ var (
 		"Check `source.address`, the firewall and the server.")
 	SourceTLS = define("SOURCE_TLS", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The TLS handshake failed. Or the connection is not encrypted, and the source requires TLS or asks for the password in clear text.",
-		"Enable TLS on the server, and set `source.tls: false` only for an encrypting proxy on a loopback address. Check `ca`, `server_name`, `cert`, `key` and the [server's certificate](source.md#encryption). For old protocols and ciphers, set `allow_legacy`. Attempts [slow down](deployment.md#refused-logins) meanwhile.")
+		"Enable TLS on the server. Check `ca`, `server_name`, `cert`, `key` and the [server's certificate](source.md#encryption). For old protocols and ciphers, set `allow_legacy`. Attempts [slow down](deployment.md#refused-logins) meanwhile.")
 	SourceLoginFailed = define("SOURCE_LOGIN_FAILED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The source rejected the login.",
 		"Correct the user, the password or the account's host. An account with `REQUIRE SSL` also needs [TLS](source.md#encryption). Attempts [slow down](deployment.md#refused-logins) meanwhile.")

@@ -38,7 +38,7 @@ func TestGuessesAreVisibleAndAnsweredOnce(t *testing.T) {
 	holds(t, "status", s.run(p, 0, "status"), s.expand(`{table: "$DB.orders_*", inherit: false}`))
 
 	t.Log("the printed lines load the tables, and cover later ones")
-	s.run(p, 0, "recover --choice acknowledge --yes")
+	holds(t, "recover", s.run(p, 1, "recover --choice acknowledge --yes"), "Applied only in part.", "events_2: held_back: only its fix ends this record")
 	s.heldBack(p, "events_2")
 	s.tables = `"$DB.*", "!$DB.cards", "!(?only)$DB.tmp_*"`
 	s.sink = `filters: [{table: $DB.orders, where: "tenant == 1"}, {table: "$DB.orders_*", inherit: false}]`
