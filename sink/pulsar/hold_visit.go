@@ -121,10 +121,21 @@ func (p *heldPartition) holdNothingOf(published int64) {
 
 // forget notes that a partition has lost its messages.
 func (h *holder) forget(name string) {
-	if p := h.partition(name); p != nil {
+	h.mu.Lock()
+	p := h.partitions[name]
+	h.mu.Unlock()
+	if p != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.holdNothingOf(p.published.Load())
+	}
+}
+
+// forgetTopic is forget for a deleted topic, whose loss gets a record of its own.
+func (h *holder) forgetTopic(topic topicName, partitions int32) {
+	h.forget(topic.full)
+	for i := range partitions {
+		h.forget(topic.partition(i))
 	}
 }
 
