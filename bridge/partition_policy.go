@@ -21,40 +21,44 @@ import (
 // PartitionPolicy decides whether a sink uses added partitions. The zero value does.
 type PartitionPolicy struct {
 	keepsCounts bool
-	named       int32  // the count in the file
-	key         string // which has it
+	named       func(topic string) (count int32, key string) // in the file; set with keepsCounts
 }
 
 // NewPartitionPolicy returns the policy of a validated sink.
 func NewPartitionPolicy(s *config.Sink) PartitionPolicy {
 	switch {
 	case s.Mirror && s.Kafka != nil:
-		return PartitionPolicy{keepsCounts: true, named: s.Kafka.Topics.Partitions, key: "kafka.topics.partitions"}
+		return PartitionPolicy{keepsCounts: true, named: s.Kafka.Topics.PartitionsOf}
 	case s.Mirror && s.Pulsar != nil:
-		return PartitionPolicy{keepsCounts: true, named: s.Pulsar.Topics.Partitions, key: "pulsar.topics.partitions"}
+		return PartitionPolicy{keepsCounts: true, named: s.Pulsar.Topics.PartitionsOf}
 	}
 	return PartitionPolicy{}
 }
 
 // choose returns the count for a new epoch. used is that of the topic's messages, or 0 without any.
-func (p PartitionPolicy) choose(used, available int32) int32 {
+func (p PartitionPolicy) choose(topic string, used, available int32) int32 {
 	hasGrown := used > 0 && available > used
-	if p.keepsCounts && hasGrown && available != p.named {
+	if p.keepsCounts && hasGrown && !p.names(topic, available) {
 		return used
 	}
 	return available
 }
 
+func (p PartitionPolicy) names(topic string, count int32) bool {
+	named, _ := p.named(topic)
+	return named == count
+}
+
 // InUse returns how many of a topic's available partitions the sink's next message is placed among.
 func (p PartitionPolicy) InUse(st *State, topic string, available int32) int32 {
-	return cmp.Or(st.Partitions[topic], p.choose(st.EarlierPartitions[topic], available))
+	return cmp.Or(st.Partitions[topic], p.choose(topic, st.EarlierPartitions[topic], available))
 }
 
 // UnusedPartitions lists the topics whose partition count exceeds the saved one, by name.
 type UnusedPartitions struct {
 	pending []repartitionError // the sink's next start uses them
 	kept    []repartitionError // the file must name their count first
-	key     string             // see PartitionPolicy
+	policy  PartitionPolicy
 }
 
 // Unused asks the broker about the topics of the current epoch.
@@ -64,12 +68,12 @@ func (p PartitionPolicy) Unused(ctx context.Context, broker sink.Broker, st *Sta
 	if err != nil {
 		return UnusedPartitions{}, fmt.Errorf("count the partitions of the topics in use: %w", err)
 	}
-	unused := UnusedPartitions{key: p.key}
+	unused := UnusedPartitions{policy: p}
 	for _, topic := range topics {
 		r := repartitionError{topic, st.Partitions[topic], available[topic]}
 		switch {
 		case r.now <= r.was:
-		case p.choose(r.was, r.now) == r.now:
+		case p.choose(topic, r.was, r.now) == r.now:
 			unused.pending = append(unused.pending, r)
 		default:
 			unused.kept = append(unused.kept, r)
@@ -94,9 +98,13 @@ func (u UnusedPartitions) Describe() (problem, fix string) {
 			movedKeysFix + " afterwards; if consumers need the order per key, let them catch up before that restart"
 	case len(u.kept) > 0:
 		first := u.kept[0]
-		alike := slices.DeleteFunc(slices.Clone(u.kept), func(r repartitionError) bool { return r.now != first.now })
+		_, key := u.policy.named(first.topic)
+		alike := slices.DeleteFunc(slices.Clone(u.kept), func(r repartitionError) bool {
+			_, itsKey := u.policy.named(r.topic)
+			return r.now != first.now || itsKey != key
+		})
 		return fmt.Sprintf("%s: the mirror uses only %d of %d partitions, so that each row stays in the partition of its earlier messages", nameTopics(alike), first.was, first.now),
-			fmt.Sprintf("to use all, let consumers catch up, set `%s: %d` on the sink, and reload; deleting the moved keys needs an approval", u.key, first.now)
+			fmt.Sprintf("to use all, let consumers catch up, set `%s: %d` on the sink, and reload; deleting the moved keys needs an approval", key, first.now)
 	}
 	return "", ""
 }

@@ -56,7 +56,7 @@ func (b *Bridge) recount(ctx context.Context, st *State) error {
 	defer cancel()
 	counts, _ := b.broker.Recount(attempt, slices.Sorted(maps.Keys(st.Partitions)))
 	for topic, available := range counts {
-		now := b.o.PartitionPolicy.choose(st.Partitions[topic], available)
+		now := b.o.PartitionPolicy.choose(topic, st.Partitions[topic], available)
 		if now <= st.Partitions[topic] {
 			continue
 		}

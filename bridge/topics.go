@@ -62,7 +62,7 @@ func (t *topics) pinPartitions(ctx context.Context, topic string) (pinned, now i
 		isEmpty = len(empty) > 0
 	}
 	if now, err = t.o.Sink.Partitions(ctx, topic); err == nil && !isEmpty {
-		now = t.o.PartitionPolicy.choose(cmp.Or(pinned, earlier), now)
+		now = t.o.PartitionPolicy.choose(topic, cmp.Or(pinned, earlier), now)
 		err = t.reportResized(ctx, topic, earlier, now)
 	}
 	if err != nil {

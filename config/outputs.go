@@ -82,6 +82,23 @@ type KafkaTopics struct {
 	ReplicationFactor int16 `yaml:"replication_factor"`
 	// Settings of a new topic, such as `min.insync.replicas`. They override [those of a mirror](brokers.md#kafka-topics).
 	Configs map[string]string `yaml:"configs"`
+	// [Other settings for some topics](brokers.md#topic-groups). The first matching entry applies.
+	Groups []KafkaTopicGroup `yaml:"groups" json:",omitzero"`
+}
+
+// KafkaTopicGroup overrides [KafkaTopics] for the topics that it matches.
+type KafkaTopicGroup struct {
+	// Topic names, with `*` and `?` as wildcards. A pattern that begins with `!` excludes topics from the group.
+	// Required.
+	Match []string `yaml:"match"`
+	// Partitions of a new topic.
+	// Default: `topics.partitions`.
+	Partitions int32 `yaml:"partitions"`
+	// Replicas of a new topic.
+	// Default: `topics.replication_factor`.
+	ReplicationFactor int16 `yaml:"replication_factor"`
+	// Settings that add to `topics.configs`, or replace them. They cannot undo a mirror's compaction or deadline.
+	Configs map[string]string `yaml:"configs"`
 }
 
 // Pulsar is the cluster of a Pulsar sink.
@@ -163,6 +180,19 @@ type PulsarTopics struct {
 	// [backlog quota](brokers.md#backlog-quotas). Needs `admin_url` and topic policies.
 	// Default: `false`; true with `mirror`.
 	Compact bool `yaml:"compact"`
+	// [Other partition counts for some topics](brokers.md#topic-groups). The first matching entry applies.
+	Groups []PulsarTopicGroup `yaml:"groups" json:",omitzero"`
+}
+
+// PulsarTopicGroup overrides [PulsarTopics] for the topics that it matches.
+type PulsarTopicGroup struct {
+	// Topic names, with `*` and `?` as wildcards. A name without `TENANT/NAMESPACE/` matches in every namespace. A pattern
+	// that begins with `!` excludes topics from the group.
+	// Required.
+	Match []string `yaml:"match"`
+	// Partitions of a new topic.
+	// Required.
+	Partitions int32 `yaml:"partitions"`
 }
 
 // File writes JSON lines to a file, or to standard output for the path "-".

@@ -23,6 +23,7 @@ func (r *report) checkSink(key string, s *Sink, d *Destination) {
 	kinds := countSet(s.Kafka != nil, s.Pulsar != nil, s.File != nil)
 	if s.Kafka != nil {
 		r.checkKafka(key+".kafka", s.Kafka)
+		r.checkKafkaGroups(key+".kafka.topics.groups", s)
 		r.checkTransactions(key+".kafka", s.Kafka, s.Window, d.Ring)
 	}
 	if s.AutoRepair != nil {
@@ -127,7 +128,8 @@ func (r *report) checkPulsar(key string, p *Pulsar) {
 	r.require(p.MaxProducers > 0, key+".max_producers", "must be positive")
 	r.require(!p.Topics.Compact || p.AdminURL != "", key+".topics.compact", "needs admin_url")
 	r.require(p.Topics.Partitions > 0, key+".topics.partitions", "must be positive")
-	r.require(p.Topics.Partitions <= 1 || !*p.Topics.Create || p.AdminURL != "", key+".topics.partitions",
+	r.checkPulsarGroups(key+".topics.groups", p.Topics.Groups)
+	r.require(!p.Topics.Partitioned() || !*p.Topics.Create || p.AdminURL != "", key+".topics.partitions",
 		"partitioned topics can only be created through admin_url; fix: set it, or create them yourself and set topics.create to false")
 	r.require(p.MarkerNamespace == "" || pulsarNamespace.MatchString(p.MarkerNamespace), key+".marker_namespace", "expected TENANT/NAMESPACE")
 	r.checkTLS(key+".tls", p.TLS)

@@ -176,18 +176,7 @@ func (d *debezium) translateBroker() {
 		// Without the worker's file, the schema history shows which cluster is in use.
 		prefixes = append(prefixes, "schema.history.internal.kafka.", "schema.history.internal.producer.")
 	}
-	kafka := d.addKafkaSink(prefixes...)
-	const creation = "topic.creation.default."
-	for _, o := range d.pending(creation + "*") {
-		switch name := strings.TrimPrefix(d.take("kafka.topics", o.key).key, creation); name {
-		case "partitions", "replication.factor":
-			kafka.child("topics").set(strings.ReplaceAll(name, ".", "_"), max(o.number(), 0))
-		case "include", "exclude":
-			o.resolve(Unnecessary, "Connect ignores it for the default group")
-		default:
-			kafka.child("topics").child("configs").set(name, o.value)
-		}
-	}
+	d.translateTopicCreation(d.addKafkaSink(prefixes...))
 }
 
 func (d *debezium) translateSkippedOperations() {

@@ -31,7 +31,7 @@ var debeziumVerdicts = []verdict{
 	dropped("custom.metric.tags statistics.* openlineage.* *metrics.* metric.*", adviceMetrics),
 	dropped("database.initial.statements", "binlogmq runs no custom SQL"),
 	unnecessary("topic.creation.enable* *auto.create*", "binlogmq creates missing topics"),
-	dropped("topic.creation.*", "all new topics get kafka.topics; create the others in advance"),
+	dropped("topic.creation.*", "its group is not in topic.creation.groups, or has no usable include list"),
 
 	unnecessary("database.server.id*", reasonServerID),
 	unnecessary("schema.history* offset* config.storage.* status.storage.*", reasonState),

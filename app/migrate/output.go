@@ -36,6 +36,14 @@ func (s *section) set(key string, value any) *section {
 
 func (s *section) has(key string) bool { return s.values[key] != nil }
 
+// remove returns the value that key had.
+func (s *section) remove(key string) any {
+	value := s.values[key]
+	delete(s.values, key)
+	s.keys = slices.DeleteFunc(s.keys, func(k string) bool { return k == key })
+	return value
+}
+
 // child returns the section under key, creating it if necessary.
 func (s *section) child(key string) *section {
 	if !s.has(key) {

@@ -25,11 +25,14 @@ func Heartbeat(s *config.Sink, source Source, env SinkEnv) *bridge.Heartbeat {
 	switch {
 	case s.Kafka != nil:
 		k := *s.Kafka
-		k.Delivery, k.Topics.Partitions = kafka.AtLeastOnce, 1
+		k.Delivery = kafka.AtLeastOnce
+		k.Topics = k.Topics.For(MetadataTopics(s, env.Destination)[0])
+		k.Topics.Partitions = 1
 		producer.Kafka = &k
 	case s.Pulsar != nil:
 		p := *s.Pulsar
 		p.RequireDeduplication, p.Topics.Partitions = new(false), 1
+		p.Topics.Groups = nil
 		p.DisableHold = true
 		producer.Pulsar = &p
 	default:

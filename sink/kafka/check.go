@@ -220,8 +220,8 @@ func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 	if behind > 0 {
 		c.add(sink.SeverityWarning, where, fmt.Sprintf("%d of %d partitions have replicas that are not in sync", behind, len(t.Partitions)), "start the missing brokers")
 	}
-	if want := int(c.s.o.Topics.Partitions); len(t.Partitions) < want && !c.s.topicAdmin.isInternal(t.Name) {
-		c.add(sink.SeverityWarning, where, fmt.Sprintf("the topic keeps its partition count of %d, although kafka.topics.partitions is %d", len(t.Partitions), want),
+	if want, key := c.s.o.Topics.PartitionsOf(t.Name); len(t.Partitions) < int(want) && !c.s.topicAdmin.isInternal(t.Name) {
+		c.add(sink.SeverityWarning, where, fmt.Sprintf("the topic keeps its partition count of %d, although %s is %d", len(t.Partitions), key, want),
 			"the setting applies only to new topics; publish to a new one, because adding partitions moves keys")
 	}
 	var addReplicas []string
@@ -317,7 +317,7 @@ func (c *checker) markerTopic() {
 
 // create returns the command that makes a topic by hand, as safe as the brokers allow.
 func (c *checker) create(res *metadata.Response, name string) string {
-	args := "--create --topic " + name + c.s.o.partitionsFlag()
+	args := "--create --topic " + name + c.s.o.partitionsFlag(name)
 	if c.s.topicAdmin.isInternal(name) {
 		args = "--create --topic " + name + " --partitions 1 --config " + configCleanup + "=compact"
 	}

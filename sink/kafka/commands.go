@@ -60,11 +60,12 @@ func allowInIAM(resource string, actions ...string) string {
 }
 
 // partitionsFlag is empty if the broker's default applies.
-func (o *Options) partitionsFlag() string {
-	if o.Topics.Partitions <= 0 {
+func (o *Options) partitionsFlag(topic string) string {
+	count, _ := o.Topics.PartitionsOf(topic)
+	if count <= 0 {
 		return ""
 	}
-	return " --partitions " + strconv.Itoa(int(o.Topics.Partitions))
+	return " --partitions " + strconv.Itoa(int(count))
 }
 
 // principal returns the sink's name in ACLs. The broker derives that of a token or

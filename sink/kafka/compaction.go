@@ -63,7 +63,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 			c.add(sink.SeverityError, "topic "+name,
 				errcode.KafkaCompactedTopic.Prefix("the topic is compacted, so Kafka will reject or discard "+contents[name]),
 				s.commands.alter(name, configCleanup+"=delete"))
-		case err != nil && *s.o.Topics.Create && compacts(s.o.Topics.Configs):
+		case err != nil && *s.o.Topics.Create && compacts(s.topicAdmin.configured(name).Configs):
 			c.add(sink.SeverityWarning, "topic "+name,
 				"a compacted topic would reject or discard "+contents[name]+", so binlogmq creates this one with cleanup.policy=delete, despite kafka.topics.configs",
 				"make sure that retention.ms is long enough for its consumers")
@@ -83,7 +83,7 @@ func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted 
 		}
 		missing := answered && code.Code == wire.CodeUnknownTopic
 		if missing && *s.o.Topics.Create {
-			configs = s.o.Topics.Configs
+			configs = s.topicAdmin.configured(name).Configs
 		}
 		if compacts(configs) {
 			compacted = append(compacted, name)

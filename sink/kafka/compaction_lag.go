@@ -38,8 +38,8 @@ func number(configs map[string]string, key string, fallback int64) int64 {
 
 // wantedLag returns the minimum compaction lag for a mirror's topic with these settings.
 // Kafka forbids one above the maximum lag.
-func (ta *topicAdmin) wantedLag(configs map[string]string) int64 {
-	return number(ta.o.Topics.Configs, configMinLag, min(mirrorLag, number(configs, configMaxLag, mirrorLag)))
+func (ta *topicAdmin) wantedLag(topic string, configs map[string]string) int64 {
+	return number(ta.configured(topic).Configs, configMinLag, min(mirrorLag, number(configs, configMaxLag, mirrorLag)))
 }
 
 // lagCandidates returns the settings to try for a data topic, the preferred ones first.
@@ -54,7 +54,7 @@ func (ta *topicAdmin) lagCandidates(ctx context.Context, meta *metadata.Response
 	effective := ta.defaultLags(ctx, meta, t)
 	effective[configMaxLag] = cmp.Or(configs[configMaxLag], effective[configMaxLag])
 	if configs[configMinLag] == "" {
-		lag := ta.wantedLag(effective)
+		lag := ta.wantedLag(t.Name, effective)
 		capped = lag < mirrorLag
 		if number(effective, configMinLag, 0) < lag {
 			preferred := maps.Clone(configs)
@@ -84,7 +84,7 @@ func (ta *topicAdmin) defaultLags(ctx context.Context, meta *metadata.Response, 
 // compactionLag warns if an existing topic of a mirror cannot delay its compaction.
 func (c *checker) compactionLag(name string, configs map[string]string) {
 	ta := c.s.topicAdmin
-	unsupported := configs[configMinLag] == "" && ta.wantedLag(configs) > 0
+	unsupported := configs[configMinLag] == "" && ta.wantedLag(name, configs) > 0
 	if unsupported && ta.mirrors(name) && compacts(configs) {
 		c.add(sink.SeverityWarning, "topic "+name, lagUnsupported+": "+shortLagRisk, shortLagFix)
 	}

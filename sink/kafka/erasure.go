@@ -64,7 +64,7 @@ func (s *Sink) InspectErasure(ctx context.Context, topics []string) (map[string]
 			all[topic] = sink.Erasure{
 				Problem:    "the sink may not read the topic's settings",
 				Fix:        s.commands.grant(topic, "DescribeConfigs"),
-				RollsAfter: milliseconds(max(s.o.erasureLag(), s.topicAdmin.wantedLag(nil))),
+				RollsAfter: milliseconds(max(s.o.erasureLag(), s.topicAdmin.wantedLag(topic, nil))),
 			}
 		default:
 			return nil, d.err
@@ -84,7 +84,7 @@ func (ta *topicAdmin) erasureOf(topic string, configs map[string]string) (e sink
 	if maxLag <= max(ta.o.EraseWithin.Milliseconds(), minLag) { // late is better than never
 		e.RollsAfter = milliseconds(maxLag)
 	}
-	switch configured := number(ta.o.Topics.Configs, configMaxLag, 0); {
+	switch configured := number(ta.configured(topic).Configs, configMaxLag, 0); {
 	case configs[configRemoteWrite] == "true":
 		e.Problem = "Redpanda does not compact the segments that are only in tiered storage"
 		e.Fix = "move to a topic with " + configRemoteWrite + "=false in kafka.topics.configs, or set erase_within: 0"
@@ -109,7 +109,7 @@ func (ta *topicAdmin) plannedErasure(topic string) (e sink.Erasure) {
 	}
 	if ta.o.hasFixedLags() {
 		e.Problem, e.Fix = fixedLags()
-	} else if lag := ta.wantedLag(configs); lag > ta.o.erasureLag() {
+	} else if lag := ta.wantedLag(topic, configs); lag > ta.o.erasureLag() {
 		e.Problem, e.Fix = longLag(configMinLag, lag)
 	} else if lag := number(configs, configMaxLag, 0); lag > ta.o.erasureLag() {
 		e.Problem, e.Fix = longLag(configMaxLag, lag)

@@ -19,8 +19,8 @@ func TestServerlessGetsNoCommandThatItRefuses(t *testing.T) {
 	ta := weeklyErasure()
 	ta.o.Brokers = []string{"boot-abc.c1.kafka-serverless.example:9098"}
 	configs := map[string]string{configCleanup: "compact", configMinLag: "0", configMaxLag: never}
-	if ta.lacksMirrorSettings(configs) {
-		t.Errorf("it is asked to set %v", ta.mirrorChanges(configs))
+	if ta.lacksMirrorSettings("t", configs) {
+		t.Errorf("it is asked to set %v", ta.mirrorChanges("t", configs))
 	}
 	if e := ta.erasureOf("t", configs); !strings.Contains(e.Problem, configMaxLag) || !strings.Contains(e.Fix, "erase_within: 0") {
 		t.Errorf("got %+v", e)

@@ -25,7 +25,7 @@ func (s *Sink) MirrorCommands(ctx context.Context, topics []string) (map[string]
 		case withheld(d.err): // it does not exist, or Check asks for the permission
 		case d.err != nil:
 			return nil, d.err
-		case ta.mirrors(topic) && ta.lacksMirrorSettings(d.configs):
+		case ta.mirrors(topic) && ta.lacksMirrorSettings(topic, d.configs):
 			commands[topic] = []string{ta.keepKeysCommand(topic, d.configs)}
 		}
 	}
@@ -42,17 +42,20 @@ func (ta *topicAdmin) mirrors(topic string) bool {
 func (ta *topicAdmin) judgedSettings() []string {
 	names := []string{configCleanup, configRetention, configRetentionBytes, configMinLag, configMaxLag}
 	names = slices.AppendSeq(names, maps.Keys(ta.o.Topics.Configs))
+	for _, group := range ta.o.Topics.Groups {
+		names = slices.AppendSeq(names, maps.Keys(group.Configs))
+	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
 // lacksMirrorSettings reports whether a topic can lose rows or deletes, or keeps deleted rows for too long.
 // Other differences from a new topic are the operator's choice.
-func (ta *topicAdmin) lacksMirrorSettings(current map[string]string) bool {
+func (ta *topicAdmin) lacksMirrorSettings(topic string, current map[string]string) bool {
 	if !compacts(current) || expires(current) {
 		return expires(current) || ta.o.EraseWithin > 0
 	}
-	changes := ta.mirrorChanges(current)
+	changes := ta.mirrorChanges(topic, current)
 	dropsDeletesEarly := number(changes, configMinLag, 0) > number(current, configMinLag, math.MaxInt64)
 	erasesLate := ta.o.EraseWithin > 0 && number(changes, configMaxLag, math.MaxInt64) < number(current, configMaxLag, 0)
 	return dropsDeletesEarly || erasesLate
@@ -60,13 +63,13 @@ func (ta *topicAdmin) lacksMirrorSettings(current map[string]string) bool {
 
 // mirrorChanges returns the settings of a new topic that an existing one lacks. Its own lags take
 // the place of the brokers' defaults. A broker omits a lag that it does not support.
-func (ta *topicAdmin) mirrorChanges(current map[string]string) map[string]string {
+func (ta *topicAdmin) mirrorChanges(topic string, current map[string]string) map[string]string {
 	wanted := map[string]string{}
-	maps.Copy(wanted, ta.o.Topics.Configs)
+	maps.Copy(wanted, ta.configured(topic).Configs)
 	wanted[configCleanup] = "compact"
 	effective := func(lag string, fallback int64) int64 { return number(wanted, lag, number(current, lag, fallback)) }
 
-	minLag := ta.wantedLag(map[string]string{configMaxLag: cmp.Or(wanted[configMaxLag], current[configMaxLag])})
+	minLag := ta.wantedLag(topic, map[string]string{configMaxLag: cmp.Or(wanted[configMaxLag], current[configMaxLag])})
 	if number(current, configMinLag, minLag) < minLag {
 		wanted[configMinLag] = strconv.FormatInt(minLag, 10)
 	}
@@ -94,7 +97,7 @@ func (ta *topicAdmin) keepKeysCommand(topic string, current map[string]string) s
 	if current == nil { // the broker withholds them, so assume Kafka's defaults
 		current = map[string]string{configMinLag: "0", configMaxLag: strconv.FormatInt(math.MaxInt64, 10)}
 	}
-	changes := ta.mirrorChanges(current)
+	changes := ta.mirrorChanges(topic, current)
 	var settings []string
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		value := changes[name]

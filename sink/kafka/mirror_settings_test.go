@@ -41,11 +41,11 @@ func TestOneCommandGivesATopicAllMirrorSettings(t *testing.T) {
 		current := settings{configCleanup: "delete", configRetention: "604800000", configMinLag: "0", configMaxLag: never}
 		maps.Copy(current, c.topic)
 		var got string
-		if ta.lacksMirrorSettings(current) {
+		if ta.lacksMirrorSettings("t", current) {
 			_, got, _ = strings.Cut(ta.keepKeysCommand("t", current), "--entity-name t --add-config ")
-			maps.Copy(current, ta.mirrorChanges(current))
+			maps.Copy(current, ta.mirrorChanges("t", current))
 		}
-		if got != c.want || ta.lacksMirrorSettings(current) {
+		if got != c.want || ta.lacksMirrorSettings("t", current) {
 			t.Errorf("%s: got %q, want %q; it leads to %v", name, got, c.want, current)
 		}
 	}

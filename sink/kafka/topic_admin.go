@@ -12,6 +12,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol/describeconfigs"
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
+	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -132,8 +133,9 @@ func plannedConfigs(r *createtopics.ResponseTopic) map[string]string {
 // request asks the controller to create a topic as configured, or only to validate
 // that. A nonzero partitions overrides the configured count.
 func (ta *topicAdmin) request(ctx context.Context, meta *metadata.Response, name string, partitions int32, validateOnly bool) (r creation, err error) {
+	configured := ta.configured(name)
 	t := createtopics.RequestTopic{
-		Name: name, NumPartitions: cmp.Or(partitions, ta.o.Topics.Partitions, -1), ReplicationFactor: cmp.Or(ta.o.Topics.ReplicationFactor, -1),
+		Name: name, NumPartitions: cmp.Or(partitions, configured.Partitions, -1), ReplicationFactor: cmp.Or(configured.ReplicationFactor, -1),
 	}
 	var candidates []map[string]string
 	var capped bool
@@ -169,6 +171,15 @@ func refusesSettings(code int16) bool {
 
 func (ta *topicAdmin) isInternal(name string) bool {
 	return ta.o.isCursorTopic(name) || name == markerTopic
+}
+
+// configured returns what the file sets for a topic. Groups do not apply to the internal
+// topics, because a pattern such as * is not meant for them.
+func (ta *topicAdmin) configured(name string) config.KafkaTopics {
+	if ta.isInternal(name) {
+		return ta.o.Topics
+	}
+	return ta.o.Topics.For(name)
 }
 
 // askController sends a request for one topic to the controller that meta names.

@@ -46,7 +46,7 @@ func (ta *topicAdmin) needs(name string) (keepAll bool, keylessTable string) {
 // topic rejects. Compaction keeps only the last such message, so it must be configured.
 func (ta *topicAdmin) allowsEmptyKeys(name string) bool {
 	keepAll, _ := ta.needs(name)
-	return !keepAll && compacts(ta.o.Topics.Configs)
+	return !keepAll && compacts(ta.configured(name).Configs)
 }
 
 // warnIfCompacted does nothing for a nil topic.
@@ -62,11 +62,11 @@ func (ta *topicAdmin) warnIfCompacted(t *topic) {
 
 func (ta *topicAdmin) compactionRemedy(name string) string {
 	switch keepAll, table := ta.needs(name); {
-	case keepAll || table == "" && !compacts(ta.o.Topics.Configs):
+	case keepAll || table == "" && !compacts(ta.configured(name).Configs):
 		return "run " + ta.commands.alter(name, configCleanup+"=delete")
 	case table == "":
 		return "wait for the sink to send them again with an empty key"
-	case !compacts(ta.o.Topics.Configs):
+	case !compacts(ta.configured(name).Configs):
 		return "if table " + table + " gets its key back, add cleanup.policy: compact to kafka.topics.configs; otherwise run " + ta.commands.alter(name, configCleanup+"=delete")
 	default:
 		return "give table " + table + " a primary key; auto_repair then corrects the topic; without it, `binlogmq verify` shows what to repair"
@@ -76,7 +76,7 @@ func (ta *topicAdmin) compactionRemedy(name string) string {
 // configs returns the settings to create a topic with.
 func (ta *topicAdmin) configs(name string) map[string]string {
 	configs := map[string]string{}
-	maps.Copy(configs, ta.o.Topics.Configs)
+	maps.Copy(configs, ta.configured(name).Configs)
 	keepAll, table := ta.needs(name)
 	if keepAll || table != "" {
 		configs[configCleanup] = "delete" // also overrides the broker's default

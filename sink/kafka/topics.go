@@ -160,7 +160,7 @@ func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*t
 	case m.ErrorCode == wire.CodeUnknownTopic:
 		if !*tc.o.Topics.Create {
 			return nil, errcode.KafkaTopicMissing.Errorf("kafka: %w: %s; fix: set kafka.topics.create: true, or run %s",
-				ErrNoTopic, name, tc.commands.line("kafka-topics.sh", "--create --topic "+name+tc.o.partitionsFlag()))
+				ErrNoTopic, name, tc.commands.line("kafka-topics.sh", "--create --topic "+name+tc.o.partitionsFlag(name)))
 		}
 		if err := tc.topicAdmin.create(ctx, res, name, tc.trackedPartitions(name)); err != nil {
 			return nil, err

@@ -22,7 +22,7 @@ func (s *Sink) requireAutoPartitions(ctx context.Context, name topicName) error 
 	switch {
 	case unlessForbidden(err) != nil:
 		return err
-	case count == int(s.opt.Topics.Partitions):
+	case count == int(s.opt.partitionsOf(name)):
 		return nil
 	case count > 0:
 		return s.notAutoPartitioned(name, " and then delete "+test.full)
@@ -35,7 +35,7 @@ func (s *Sink) autoCreatePartitioned(ctx context.Context, name topicName) (int, 
 	if err := s.requireAutoPartitions(ctx, name); err != nil {
 		return 0, err
 	}
-	count, err := autoCreate(ctx, s.marker.client.Partitions, name, s.opt.Topics.Partitions)
+	count, err := autoCreate(ctx, s.marker.client.Partitions, name, s.opt.partitionsOf(name))
 	if err == nil && count == 0 { // the test topic shows an earlier policy
 		return 0, s.notAutoPartitioned(name, "")
 	}
@@ -43,7 +43,7 @@ func (s *Sink) autoCreatePartitioned(ctx context.Context, name topicName) (int, 
 }
 
 func (s *Sink) notAutoPartitioned(name topicName, afterwards string) error {
-	want := s.opt.Topics.Partitions
+	want := s.opt.partitionsOf(name)
 	fix := fmt.Sprintf("%s, or let the namespace auto-create topics with %d partitions%s", pulsarsetup.Create(name.full, want), want, afterwards)
 	return missingTopic(name, "the role is not allowed to create it", fix)
 }

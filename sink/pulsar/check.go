@@ -315,7 +315,7 @@ func (c *checker) checkTTL(ctx context.Context, ns string) {
 }
 
 func (c *checker) checkTopic(ctx context.Context, name topicName) {
-	want := c.opt.Topics.Partitions
+	want := c.opt.partitionsOf(name)
 	exists, partitions, err := c.admin.lookup(ctx, name)
 	if unlessWithheld(err) == nil {
 		silence.Progress(ctx)

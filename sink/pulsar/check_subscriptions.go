@@ -43,7 +43,7 @@ func (c *checker) holdCommands(ctx context.Context, name topicName) ([]string, e
 		return nil, err
 	}
 	if !exists {
-		return []string{pulsarsetup.Create(name.full, c.opt.Topics.Partitions), subscribe}, nil
+		return []string{pulsarsetup.Create(name.full, c.opt.partitionsOf(name)), subscribe}, nil
 	}
 	client := c.sink.marker.client
 	count, err := client.ExistingPartitions(ctx, name.full)

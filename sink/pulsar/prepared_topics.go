@@ -46,7 +46,7 @@ func (s *Sink) whyNotCreatable(ctx context.Context, name topicName) string {
 		switch {
 		case !*s.opt.Topics.Create && !internal:
 			return "topics.create is false"
-		case s.opt.Topics.Partitions > 1 && !internal && s.requireAutoPartitions(ctx, name) != nil:
+		case s.opt.partitionsOf(name) > 1 && !internal && s.requireAutoPartitions(ctx, name) != nil:
 			return "the role is not allowed to create it"
 		}
 	}
@@ -75,7 +75,7 @@ func (c *checker) checkMissing(ctx context.Context, topics []topicName) {
 		case name == marker:
 			c.addError(sink.SeverityWarning, name.full, missingTopic(name, reason+", so lost state will go unnoticed", pulsarsetup.Create(name.full, 0)))
 		default:
-			c.addError(sink.SeverityError, name.full, missingTopic(name, reason, pulsarsetup.Create(name.full, c.opt.Topics.Partitions)))
+			c.addError(sink.SeverityError, name.full, missingTopic(name, reason, pulsarsetup.Create(name.full, c.opt.partitionsOf(name))))
 		}
 	}
 }
@@ -107,7 +107,7 @@ func (s *Sink) mustKeep(ctx context.Context, namespace string) (bool, error) {
 	if err != nil && !wire.Forbidden(err) {
 		return false, err
 	}
-	brokerCreates := autoCreates && s.opt.Topics.Partitions <= 1
+	brokerCreates := autoCreates && !s.opt.Topics.Partitioned()
 	creatable := *s.opt.Topics.Create && (brokerCreates || s.administers(ctx, namespace))
 	keep, _ := s.keeps.LoadOrStore(namespace, !creatable)
 	return keep.(bool), nil

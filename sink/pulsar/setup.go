@@ -62,15 +62,17 @@ func (v *survey) run(ctx context.Context, names []topicName) error {
 	}
 	autoCreates, _ := v.sink.autoCreates(ctx, v.Name) // without access, all topics are listed
 	createsData := autoCreates && *v.sink.opt.Topics.Create && names[0].local == dedupTestTopic
-	if createsData && v.sink.opt.Topics.Partitions > 1 {
-		createsData = v.sink.requireAutoPartitions(ctx, names[0]) == nil
-	}
+	createsCount := map[int32]bool{} // so that the broker is asked once for each partition count
 	v.Topics = make([]pulsarsetup.Topic, len(names))
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentRecounts)
 	for i, name := range names {
+		count := v.sink.opt.partitionsOf(name)
+		if _, asked := createsCount[count]; createsData && !asked {
+			createsCount[count] = count <= 1 || v.sink.requireAutoPartitions(ctx, name) == nil
+		}
 		t := &v.Topics[i]
-		*t = v.describe(name, autoCreates, createsData)
+		*t = v.describe(name, autoCreates, createsCount[count])
 		group.Go(func() error { return v.inspect(ctx, name, t, i > maxSurveyedTables) })
 	}
 	if err := group.Wait(); err != nil {
@@ -140,7 +142,7 @@ func (v *survey) describe(name topicName, autoCreates, createsData bool) pulsars
 	default:
 		t.Use = pulsarsetup.Stream
 	}
-	t.Partitions = s.opt.Topics.Partitions
+	t.Partitions = s.opt.partitionsOf(name)
 	t.Creatable = createsData
 	return t
 }

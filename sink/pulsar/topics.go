@@ -54,7 +54,7 @@ func (s *Sink) resolve(ctx context.Context, back backend, topic string) (*topicI
 	if err != nil {
 		return nil, err
 	}
-	if want := s.opt.Topics.Partitions; want > 1 && int32(count) != want {
+	if want := s.opt.partitionsOf(name); want > 1 && int32(count) != want {
 		logonce.Warn(s.opt.Logger, "pulsar: using the topic's existing partition count", "topic", topic, "partitions", count, "configured", want)
 	}
 	s.used.Store(name.full, true)
@@ -79,11 +79,17 @@ func (s *Sink) backlogOf(topic string, partition int32) (b *compactionBacklog, k
 	return b, info != nil
 }
 
+// partitionsOf returns the partition count that the file gives a new topic.
+func (o *Options) partitionsOf(name topicName) int32 {
+	count, _ := o.Topics.PartitionsOf(name.full)
+	return count
+}
+
 // ensureTopic creates a topic if necessary and returns its partition count. It
 // asks the admin API first, because an ordinary metadata request can auto-create
 // the topic with the broker's default count.
 func (s *Sink) ensureTopic(ctx context.Context, back backend, name topicName) (int, error) {
-	want := s.opt.Topics.Partitions
+	want := s.opt.partitionsOf(name)
 	if s.admin == nil {
 		return autoCreate(ctx, back.partitions, name, want)
 	}

@@ -247,15 +247,15 @@ func partitionCounts(ctx context.Context, out sink.Sink, topics []string) map[st
 	return counts
 }
 
-// newTopicPartitions returns the partition count of the topics that s creates, or 0 if unknown.
-func newTopicPartitions(s *config.Sink) int32 {
+// newTopicPartitions returns the partition count with which s would create a topic, or 0 if unknown.
+func newTopicPartitions(s *config.Sink, topic string) (count int32) {
 	switch {
 	case s.Kafka != nil:
-		return s.Kafka.Topics.Partitions
+		count, _ = s.Kafka.Topics.PartitionsOf(topic)
 	case s.Pulsar != nil:
-		return s.Pulsar.Topics.Partitions
+		count, _ = s.Pulsar.Topics.PartitionsOf(topic)
 	}
-	return 0
+	return count
 }
 
 // topicUse identifies a topic, or the keys of one form in it.

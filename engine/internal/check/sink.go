@@ -39,7 +39,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		if counts == nil {
 			return 0
 		}
-		return cmp.Or(counts[topic], newTopicPartitions(s))
+		return cmp.Or(counts[topic], newTopicPartitions(s, topic))
 	})
 	if c.failed(err) {
 		return nil
