@@ -40,6 +40,10 @@ type Options struct {
 	// OutboxEncoder is required with Rules.Outbox. CodecID must determine its output.
 	OutboxEncoder codec.ColumnEncoder
 
+	// BeforeFirstRun, if set, can stop a sink without saved state. It is called after the identity
+	// marker has been read, so it need not wait for a broker that is down.
+	BeforeFirstRun func(context.Context) error
+
 	// Heartbeat enables heartbeats.
 	Heartbeat *Heartbeat
 

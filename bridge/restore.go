@@ -26,6 +26,11 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	if err != nil {
 		return err
 	}
+	if st == nil && b.o.BeforeFirstRun != nil {
+		if err := b.o.BeforeFirstRun(ctx); err != nil {
+			return err
+		}
+	}
 	if err := b.identity.reportRollback(ctx, st, found); err != nil {
 		return err
 	}

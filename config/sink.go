@@ -109,6 +109,9 @@ type Sink struct {
 	// and a change log does not record them as drift.
 	AllowPartialRows bool `yaml:"allow_partial_rows" effect:"messages"`
 
+	// Let a first start publish its snapshot to [topics that have another tool's messages](delivery.md#used-topics).
+	AllowUsedTopics bool `yaml:"allow_used_topics" effect:"tuning"`
+
 	// [Repair the topics automatically](repair.md).
 	// Default: on with `mirror`.
 	AutoRepair *AutoRepair `yaml:"auto_repair" effect:"tuning" accepts:"bool" empty:"error"`

@@ -43,6 +43,7 @@ type sinkRunner struct {
 	rewinding     atomic.Bool
 	recovered     atomic.Bool  // it has no replay under other settings left
 	earlierRows   atomic.Int64 // published through bridges that it no longer has
+	topicsUnused  atomic.Bool  // findUsedTopic has read them all
 	tablesHandled bool         // by handleAddedTables
 
 	publisher atomic.Pointer[factory.Publisher]
@@ -94,6 +95,7 @@ func (r *sinkRunner) env() factory.SinkEnv {
 func (r *sinkRunner) build() error {
 	env := r.env()
 	env.SnapshotEnd = r.pipeline.Snapshots.Last
+	env.BeforeFirstRun = r.refuseUsedTopics
 	counter := loading.Counter{Sink: r.cfg, Saved: r.pipeline.Destination, Source: r.pipeline.source}
 	env.Loading = func(ctx context.Context, cursor *event.Cursor) (int, error) {
 		return counter.Count(ctx, r.pipeline.settings.Load().Destination, cursor)

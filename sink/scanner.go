@@ -24,6 +24,8 @@ type ScanCursor struct {
 
 	// Retained asks for every message that the broker still has, whatever keeps it.
 	Retained bool
+	// Latest lets a new cursor skip all but the partition's last few messages.
+	Latest bool
 
 	// Scan sets the remaining fields.
 	Segment, Offset int64 // the next message's position; zero is the start
@@ -45,6 +47,7 @@ type Record struct {
 
 	Producer string // the broker's name or ID for the producer; "" if it has none
 	Peer     bool   // the producer is another sink that is still in use
+	FromSink bool   // the producer is known to be some sink, whether or not that is still in use
 
 	Segment, Offset int64 // a ScanCursor that has passed the message is greater
 }

@@ -17,7 +17,7 @@ func (d *debezium) translateTopicCreation(kafka *section) {
 	const target = "kafka.topics.groups"
 	var groups []*section
 	for _, name := range unique(d.take(target, topicCreation+"groups").list(",")) {
-		if name == "default" {
+		if name == "default" || !topicShape.MatchString(name) { // the name becomes part of a pattern of options
 			continue
 		}
 		if match := d.topicPatterns(name); match != nil {

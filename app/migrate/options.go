@@ -241,7 +241,7 @@ func (t *translator) finish(messageKeys string) {
 const (
 	reasonTuning   = "binlogmq has its own batching, timeouts and retries"
 	reasonState    = "binlogmq keeps positions and schema history in meta"
-	reasonServerID = "binlogmq derives its own replica ID, so both tools can run at once"
+	reasonServerID = "binlogmq derives its own replica ID"
 	reasonUnused   = "not used in this configuration"
 	adviceMetrics  = "admin.listen serves health checks and Prometheus metrics"
 	adviceErrors   = "binlogmq stops instead of skipping; see on_table_error and oversize"

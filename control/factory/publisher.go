@@ -34,6 +34,7 @@ func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, cli
 	o.Tracer, o.Confirmed, o.Drift, o.Budget = env.Tracer, env.Confirmed, env.Drift, env.Budget
 	o.SnapshotEnd = env.SnapshotEnd
 	o.FindRenames = env.FindRenames
+	o.BeforeFirstRun = env.BeforeFirstRun
 	o.Rules.Line = SinkLines(cfg, d, s)
 	o.Heartbeat = Heartbeat(s, source, env)
 	o.Ownership = Ownership(out)

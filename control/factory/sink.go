@@ -46,6 +46,9 @@ type SinkEnv struct {
 	// FindRenames is bridge.Options.FindRenames. It may be nil.
 	FindRenames func(context.Context, event.Position) error
 
+	// BeforeFirstRun is bridge.Options.BeforeFirstRun. It may be nil.
+	BeforeFirstRun func(context.Context) error
+
 	// Loading is bridge.Heartbeat.Loading. A replay or rewind has none.
 	Loading func(context.Context, *event.Cursor) (int, error)
 

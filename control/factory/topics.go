@@ -17,7 +17,22 @@ import (
 
 // ListTopics returns a sink's topics for the source's current tables, some of them repeatedly.
 // It omits those of outboxes, which rows choose, and of heartbeats, which have their own producer.
-func ListTopics(ctx context.Context, cfg *config.Config, d *config.Destination, s *config.Sink, source Source) (topics []string, _ error) {
+func ListTopics(ctx context.Context, cfg *config.Config, d *config.Destination, s *config.Sink, source Source) ([]string, error) {
+	topics, err := listTopics(ctx, cfg, d, s, source, TopicTemplates(s, d.Name)[1:])
+	if err == nil && s.Transactions != nil {
+		topics = append(topics, strings.ReplaceAll(s.Transactions.Topic, "{destination}", d.Name))
+	}
+	return topics, err
+}
+
+// TableTopics is like ListTopics, but returns only the topics of rows, each once.
+func TableTopics(ctx context.Context, cfg *config.Config, d *config.Destination, s *config.Sink, source Source) ([]string, error) {
+	topics, err := listTopics(ctx, cfg, d, s, source, nil)
+	slices.Sort(topics)
+	return slices.Compact(topics), err
+}
+
+func listTopics(ctx context.Context, cfg *config.Config, d *config.Destination, s *config.Sink, source Source, sideTemplates []string) (topics []string, _ error) {
 	tables, err := source.Tables(ctx, math.MaxInt32)
 	if err != nil {
 		return nil, err
@@ -27,7 +42,7 @@ func ListTopics(ctx context.Context, cfg *config.Config, d *config.Destination, 
 		return nil, err
 	}
 	var sideTopics []func(schema, table string) (string, error)
-	for _, template := range TopicTemplates(s, d.Name)[1:] {
+	for _, template := range sideTemplates {
 		if topicOf, err := TopicNames(s, template, d.Name); err == nil {
 			sideTopics = append(sideTopics, topicOf)
 		}
@@ -46,9 +61,6 @@ func ListTopics(ctx context.Context, cfg *config.Config, d *config.Destination, 
 				topics = append(topics, topic)
 			}
 		}
-	}
-	if s.Transactions != nil {
-		topics = append(topics, strings.ReplaceAll(s.Transactions.Topic, "{destination}", d.Name))
 	}
 	return topics, nil
 }

@@ -49,25 +49,43 @@ func (d *Destination) RequestInitialSnapshot(ctx context.Context) error {
 // snapshot was limited to them, and before the sink saved any settings. Without
 // saved settings, nothing else notices the added tables.
 func (d *Destination) outgrewInitialSnapshot(ctx context.Context, s *config.Sink) bool {
+	id, requests := SinkID(d.Config.Name, s.Name), d.initialSnapshots(s)
+	hasAllTables := func(r snapshot.Request) bool {
+		patterns, _ := r.TablesFor(id.Client)
+		return r.Scope() == nil || slices.Equal(patterns, s.Tables)
+	}
+	if len(requests) == 0 || slices.ContainsFunc(requests, hasAllTables) {
+		return false
+	}
+	record, err := d.Store.Load(ctx, id) // the sink reports an unreadable cursor
+	return err == nil && len(record.Cursor.State) == 0
+}
+
+// AwaitsInitialSnapshot reports whether a sink that has never run begins with a snapshot. The file
+// alone cannot say: a request outlasts an edit of start, and a cursor that was set by hand gets none.
+// d.Snapshots must be loaded.
+func (d *Destination) AwaitsInitialSnapshot(s *config.Sink) bool {
+	st := d.Snapshots.Status()
+	pending := st.Unacknowledged
+	for _, r := range st.Queue {
+		pending = append(pending, r.ID)
+	}
+	return slices.ContainsFunc(d.initialSnapshots(s), func(r snapshot.Request) bool {
+		return d.Config.StartsWithSnapshot(s) || slices.Contains(pending, r.ID)
+	})
+}
+
+// initialSnapshots returns the requests of a first start that are for a sink, queued or ended.
+func (d *Destination) initialSnapshots(s *config.Sink) []snapshot.Request {
 	id, st := SinkID(d.Config.Name, s.Name), d.Snapshots.Status()
 	requests := slices.Clone(st.Queue)
 	for _, e := range st.Ended {
 		requests = append(requests, e.Request)
 	}
-	outgrown := false
-	for _, r := range requests {
-		if patterns, ok := r.TablesFor(id.Client); ok && r.Reason == snapshot.ReasonStart {
-			if r.Scope() == nil || slices.Equal(patterns, s.Tables) {
-				return false
-			}
-			outgrown = true
-		}
-	}
-	if !outgrown {
-		return false
-	}
-	record, err := d.Store.Load(ctx, id) // the sink reports an unreadable cursor
-	return err == nil && len(record.Cursor.State) == 0
+	return slices.DeleteFunc(requests, func(r snapshot.Request) bool {
+		_, isForSink := r.TablesFor(id.Client)
+		return !isForSink || r.Reason != snapshot.ReasonStart
+	})
 }
 
 // automaticRequest returns a request that also serves the clients which may

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
@@ -142,6 +143,7 @@ func (v clusterView) newAttribution(ctx context.Context, c *sink.ScanCursor) (a 
 func (a *attribution) describe(ctx context.Context, b *wire.BatchHeader, m *sink.Record) (err error) {
 	m.Time, m.Producer = b.MaxTimestamp(), producerName(b.ProducerID)
 	m.Own, m.Peer = a.own.Wrote(a.cluster, m.Producer, m.Time), false
+	m.FromSink = m.Own
 	if m.Own || m.Producer == "" {
 		return nil
 	}
@@ -152,5 +154,6 @@ func (a *attribution) describe(ctx context.Context, b *wire.BatchHeader, m *sink
 		a.othersRead = true
 	}
 	m.Own, m.Peer = a.others.Attribute(&a.own, a.cluster, m.Producer, m.Time, time.Now())
+	m.FromSink = slices.ContainsFunc(a.others, func(c ownership.Claim) bool { return c.Wrote(a.cluster, m.Producer, m.Time) })
 	return nil
 }

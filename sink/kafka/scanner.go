@@ -12,6 +12,9 @@ import (
 const (
 	configTombstoneRetention  = "delete.retention.ms"
 	defaultTombstoneRetention = 24 * time.Hour
+
+	// latestOffsets is the reach of ScanCursor.Latest. The last offsets may be transaction markers.
+	latestOffsets = 100
 )
 
 // Scan implements sink.Broker.
@@ -39,6 +42,10 @@ func (s *Sink) scan(ctx context.Context, c *sink.ScanCursor, writers *attributio
 	read := extent{from: c.Offset, end: c.Offset}
 	err := s.withStableLog(ctx, wire.PartitionID{Topic: c.Topic, Partition: c.Partition}, known, func(l *wire.PartitionLog, end int64) error {
 		c.Overtaken = c.Overtaken || end < c.Offset // the topic was recreated
+		if c.Latest && c.Offset == 0 {
+			c.Offset = max(0, end-latestOffsets)
+			read = extent{from: c.Offset, end: c.Offset}
+		}
 		l.Isolation, l.Transient = wire.ReadCommitted, true
 		aborting := map[int64]bool{}
 		var m sink.Record

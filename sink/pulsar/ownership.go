@@ -35,10 +35,11 @@ func (v *clusterView) SavedProducer(_ context.Context, state []byte) (p ownershi
 	return p, nil
 }
 
-// attribute sets Own and Peer from a message's Producer and Time.
+// attribute sets Own, Peer and FromSink from a message's Producer and Time.
 func (s *Sink) attribute(ctx context.Context, own *ownership.Claim, m *sink.Record) error {
 	m.Own, m.Peer = own.Wrote("", m.Producer, m.Time), false
-	if m.Own || !isSinkName(m.Producer) {
+	m.FromSink = isSinkName(m.Producer)
+	if m.Own || !m.FromSink {
 		return nil
 	}
 	claims, err := s.claimsOf(ctx, m.Producer)

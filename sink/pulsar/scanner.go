@@ -32,6 +32,9 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 		p.where = name.partition(c.Partition)
 	}
 	p.own.Add(ownership.Producer{ID: s.opt.producerName()}, ownership.PerName) // in case there is no claim
+	if c.Latest && p.next() == (wire.Position{}) {
+		err = p.skipToLastEntry(ctx)
+	}
 	for done := false; err == nil && !done; {
 		done, err = p.step(ctx)
 	}
@@ -63,6 +66,14 @@ func (p *partitionScan) moveTo(next wire.Position) {
 
 func (p *partitionScan) viewEnd() wire.Position {
 	return wire.Position{Ledger: p.cursor.ViewEnd[0], Entry: p.cursor.ViewEnd[1]}
+}
+
+func (p *partitionScan) skipToLastEntry(ctx context.Context) error {
+	last, err := p.sink.marker.client.LastEntry(ctx, p.where)
+	if err == nil && endAfter(last) >= 0 {
+		p.moveTo(last)
+	}
+	return err
 }
 
 // step reads from the compacted view or from the topic, or decides between them.

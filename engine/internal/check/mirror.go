@@ -6,13 +6,11 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge"
-	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/keyless"
-	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -100,21 +98,6 @@ func (c *checker) estimateFill(ctx context.Context, saved *state.Destination, s 
 	if patterns := state.Patterns(append(left, withoutTopic...)); len(patterns) > 0 {
 		c.add(Finding{Severity: SeverityWarning, Message: keyless.Warning + ": " + listNames(patterns),
 			Fix: "if consumers lack them, run this after the change: " + state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, patterns)})
-	}
-}
-
-// usedTopics warns if the topics of a new mirror have messages, which another pipeline may be writing.
-func (c *checker) usedTopics(ctx context.Context, p *factory.Publisher, previewer *encode.Previewer, in fillInputs) {
-	if !p.Config.Mirror || in.saved != nil || c.stateUnknown || c.sectionFailed() {
-		return
-	}
-	hasUniqueKeys := func(r TableRoute) bool { return keyless.Place(ctx, previewer, in.nameOf(r)).KeyField != "" }
-	topics := firstTopics(slices.DeleteFunc(c.listedRoutes(), hasUniqueKeys))
-	states, _ := ownership.InspectTopics(ctx, factory.Ownership(p.Sink), topics) // readPermission reports an error
-	used := slices.DeleteFunc(topics, func(topic string) bool { return !states[topic].HasMessages() })
-	if len(used) > 0 {
-		c.add(Finding{Severity: SeverityWarning, Message: "topics of this new mirror already have messages, and it will overwrite those with the same keys: " + listNames(used),
-			Fix: "if another pipeline still writes them, give each its own topics, or use a route with unique_keys: true and a key_value for each"})
 	}
 }
 

@@ -118,7 +118,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		c.planFill(ctx, d, p, &fill)
 		fill.moved = c.movedKeys(ctx, d, p, source, fill)
 	})
-	c.step(ctx, "whether the topics are in use", func(ctx context.Context) { c.usedTopics(ctx, p, previewer, fill) })
+	c.step(ctx, "whether the topics are in use", func(ctx context.Context) { c.usedTopics(ctx, d.Config, p, previewer, fill) })
 	c.step(ctx, "missing rows", func(ctx context.Context) { c.estimateFill(ctx, d, s, source, p.Sink, fill) })
 	c.step(ctx, "that the sink closes", func(ctx context.Context) {
 		if err := p.Sink.Close(ctx); err != nil {

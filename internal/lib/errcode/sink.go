@@ -14,6 +14,9 @@ var (
 	SinkNameTaken = define("SINK_NAME_TAKEN", KindNoCursor|NeedsEdit,
 		"A new sink has the same deployment, destination and sink name as [another pipeline](delivery.md#pipelines-with-the-same-names) at its broker. Usually both files leave the names to their defaults.",
 		"Add the `name` in the message, or give one pipeline another `deployment`.")
+	SinkTopicInUse = define("SINK_TOPIC_IN_USE", KindExternal|NeedsEdit|OnlyDelays,
+		"A new sink would publish its snapshot to a topic that has [another tool's messages](delivery.md#used-topics). If that tool still runs, consumers would get each change twice.",
+		"Rehearse the switch, stop the other tool, and [start at its position](../guide/migrating.md). Or choose other topics. To take the snapshot anyway, add `allow_used_topics: true` to the sink.")
 	SinkIdentityConflict = define("SINK_IDENTITY_CONFLICT", KindConflict,
 		"Another process with separate state uses the same deployment, destination and sink name.",
 		"Stop the other process, or let both share their state in MySQL or ZooKeeper. Then [start a new epoch](delivery.md#starting-a-new-epoch).")

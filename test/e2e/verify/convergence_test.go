@@ -69,7 +69,7 @@ func (m *machine) configuration() string {
 	if m.audits {
 		every = "2s"
 	}
-	common := mirror + machineRules + "mirror: true, auto_repair: {delay: " + m.delay + ", every: " + every + ", load: 100%}, oversize: "
+	common := mirror + machineRules + "mirror: true, allow_used_topics: true, auto_repair: {delay: " + m.delay + ", every: " + every + ", load: 100%}, oversize: "
 	return "on_failure: wait\n" + m.configure("snapshot", m.kafka("k", m.delivery, common+m.oversize["k"]),
 		m.pulsar("p", m.batching, common+m.oversize["p"]+", max_message_bytes: "+smallTopic))
 }

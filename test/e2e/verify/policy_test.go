@@ -205,7 +205,7 @@ func TestVerifyListsAnotherProducersKeysInAMirror(t *testing.T) {
 	for _, key := range []string{`8`, `{"t_id":8}`} { // not the form of the sink's keys
 		p.produceAsOther("k.t", key, `{"id":8,"v":8}`, time.Now().Add(-time.Hour))
 	}
-	p.start("snapshot", p.flatSink("k", "", "mirror: true, auto_repair: {delay: 100ms}"))
+	p.start("snapshot", p.flatSink("k", "", "mirror: true, allow_used_topics: true, auto_repair: {delay: 100ms}"))
 	s := p.reach("k", "t", admin.TableNeedsApproval, "2 keys")
 	p.expect(1, "", findings{"t": "other_producer=2"})
 	p.runPrinted(s)
@@ -223,7 +223,7 @@ func TestAdoptsOnlyTheKeysOfAReplacedProducer(t *testing.T) {
 		}
 	}
 	produce(time.Now().Add(-time.Hour), 1, 7, 8)
-	p.start("snapshot", p.flatSink("k", "", "auto_repair: {delay: 100ms, every: 0}"))
+	p.start("snapshot", p.flatSink("k", "", "allow_used_topics: true, auto_repair: {delay: 100ms, every: 0}"))
 	p.unlogged("DELETE FROM t WHERE id=1") // the last message of this key is the sink's
 	p.restartWith(p.flatSink("k", "", withAudits))
 	s := p.reach("k", "t", admin.TableNeedsApproval, "2 keys")

@@ -1,0 +1,48 @@
+package check
+
+import (
+	"context"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/bridge/encode"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/control/factory"
+	"github.com/binlogmq/binlogmq/engine/internal/keyless"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+)
+
+// usedTopics warns if another tool or pipeline may be writing the topics of a new sink.
+func (c *checker) usedTopics(ctx context.Context, d *config.Destination, p *factory.Publisher, previewer *encode.Previewer, in fillInputs) {
+	isNew := in.saved == nil && !c.stateUnknown
+	if !isNew || p.Config.AllowUsedTopics || c.sectionFailed() {
+		return
+	}
+	used, err := factory.FindUsedTopic(ctx, p.Sink, firstTopics(c.listedRoutes()))
+	f := Finding{Severity: SeverityWarning, Message: "topic " + used + " has another tool's messages"}
+	switch {
+	case used != "" && d.StartsWithSnapshot(p.Config):
+		f.Message += ", so the first start will stop before its snapshot"
+		f.Fix = factory.UsedTopicFix
+		c.add(f)
+	case used != "":
+		f.Message += ", and consumers get each change twice if that tool still runs"
+		f.Fix = "stop that tool before the first start; verify --rehearse compares its messages with this sink's"
+		c.add(f)
+	case err != nil && ctx.Err() == nil: // the step reports that
+		c.unchecked(SeverityWarning, "whether another tool writes the topics", err)
+	case p.Config.Mirror:
+		c.overwrittenKeys(ctx, p, previewer, in)
+	}
+}
+
+// overwrittenKeys warns if the topics of a new mirror have the messages of another sink.
+func (c *checker) overwrittenKeys(ctx context.Context, p *factory.Publisher, previewer *encode.Previewer, in fillInputs) {
+	hasUniqueKeys := func(r TableRoute) bool { return keyless.Place(ctx, previewer, in.nameOf(r)).KeyField != "" }
+	topics := firstTopics(slices.DeleteFunc(c.listedRoutes(), hasUniqueKeys))
+	states, _ := ownership.InspectTopics(ctx, factory.Ownership(p.Sink), topics) // readPermission reports an error
+	used := slices.DeleteFunc(topics, func(topic string) bool { return !states[topic].HasMessages() })
+	if len(used) > 0 {
+		c.add(Finding{Severity: SeverityWarning, Message: "topics of this new mirror already have messages, and it will overwrite those with the same keys: " + listNames(used),
+			Fix: "if another pipeline still writes them, give each its own topics, or use a route with unique_keys: true and a key_value for each"})
+	}
+}
