@@ -61,12 +61,13 @@ func (ta *topicAdmin) warnIfCompacted(t *topic) {
 }
 
 func (ta *topicAdmin) compactionRemedy(name string) string {
+	wantsCompaction := compacts(ta.configured(name).Configs)
 	switch keepAll, table := ta.needs(name); {
-	case keepAll || table == "" && !compacts(ta.configured(name).Configs):
+	case keepAll, table == "" && !wantsCompaction:
 		return "run " + ta.commands.alter(name, configCleanup+"=delete")
 	case table == "":
 		return "wait for the sink to send them again with an empty key"
-	case !compacts(ta.configured(name).Configs):
+	case !wantsCompaction:
 		return "if table " + table + " gets its key back, add cleanup.policy: compact to kafka.topics.configs; otherwise run " + ta.commands.alter(name, configCleanup+"=delete")
 	default:
 		return "give table " + table + " a primary key; auto_repair then corrects the topic; without it, `binlogmq verify` shows what to repair"

@@ -69,6 +69,8 @@ var streamMutants = []mutant{
 		"|| !s.sent.Load() {", "{", "-tags integration -run TestRestartsAfterLeavingOutARow verify"},
 	{"I4", "a mirror keeps its partition count", "bridge.PartitionPolicy.choose",
 		"if p.keepsCounts && hasGrown &&", "if false && hasGrown &&", "-run TestMirrorKeepsItsPartitionCount bridge"},
+	{"I4", "a first snapshot stops at another tool's messages", "factory.isFromBinlogmq",
+		"return m.FromSink ||", "return true ||", "-run TestOnlyAnotherToolsMessages factory"},
 	{"I17", "a mirror ends the old key of an update", "factory.DeletesOldKeys",
 		"return s.Mirror &&", "return false &&", "-run TestTombstonesOfMirrors factory"},
 	{"I17", "a key stays while its row may have no other message", "policy.Decide",
