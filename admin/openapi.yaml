@@ -853,6 +853,7 @@ components:
         deletes: {type: array, items: {type: string, format: byte}}
         reason: {type: string, description: "for the header repair"}
         former: {type: string, description: "the definition of a dropped table"}
+        computed: {type: object, additionalProperties: {type: string, format: byte}, description: "values of computed columns for the deletes"}
         tombstones: {type: array, items: {$ref: "#/components/schemas/StoredKey"}, description: "instead of keys and deletes, for one sink"}
         compared: {type: array, items: {type: array, items: {type: integer}}, description: "for one sink: the segment and offset of each partition from which a message prevents the removal of its key"}
     SnapshotRequest:

@@ -71,6 +71,8 @@ type SnapshotRepair struct {
 	Former     string      `json:"former,omitempty"`     // the definition of a dropped table
 	Tombstones []StoredKey `json:"tombstones,omitempty"` // instead of Keys and Deletes, for one sink
 	Compared   [][2]int64  `json:"compared,omitempty"`   // for one sink: keys with later messages are not removed
+
+	Computed map[string][]byte `json:"computed,omitempty"` // values of computed columns for Deletes
 }
 
 // StoredKey is a message key with its partition.

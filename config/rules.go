@@ -11,7 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// ColumnRule removes or obscures columns in a sink's messages.
+// ColumnRule removes, obscures, renames or computes columns in a sink's messages.
 type ColumnRule struct {
 	// A table pattern.
 	// Required.
@@ -26,7 +26,11 @@ type ColumnRule struct {
 	Hash []string `yaml:"hash"`
 	// Maximum lengths in characters or bytes, such as `{bio: 100}`.
 	Truncate map[string]int `yaml:"truncate"`
-	// Publish these [generated columns](rules.md#generated-columns) as they are, although they are computed from a
+	// [Published names](rules.md#published-names), such as `{created: created_at}`.
+	Rename map[string]string `yaml:"rename" json:",omitzero"`
+	// [Columns to add or replace](rules.md#computed-columns), each with a CEL expression, such as `{cents: "int(total * 100)"}`.
+	Compute map[string]string `yaml:"compute" json:",omitzero"`
+	// Publish these computed or [generated columns](rules.md#generated-columns) as they are, although they read a
 	// hidden column. In an [added sink](rules.md#added-sinks), it also accepts columns that the other sinks hide.
 	Keep []string `yaml:"keep" json:",omitzero"`
 	// Allow named columns, or [the table](rules.md#rules-that-match-no-table), to be missing. A misspelled name then
@@ -276,7 +280,10 @@ func (r *report) checkRelease(rule, pattern string, inherit *bool) bool {
 
 func (r *report) checkColumnRule(key string, c *ColumnRule) {
 	selection := &ColumnSelection{Table: c.Table, Include: c.Include, Exclude: c.Exclude, Keep: c.Keep, Inherit: c.Inherit}
-	r.checkColumnSelection(key, selection, len(c.Mask)+len(c.Hash)+len(c.Truncate) > 0, "one of include, exclude, mask, hash, truncate and keep is required")
+	transforms := len(c.Mask)+len(c.Hash)+len(c.Truncate)+len(c.Rename)+len(c.Compute) > 0
+	r.checkColumnSelection(key, selection, transforms, "one of include, exclude, mask, hash, truncate, rename, compute and keep is required")
+	r.checkPublished(key+".rename", c.Rename)
+	r.checkPublished(key+".compute", c.Compute)
 	r.require(*c.MaskLength >= 0 && *c.MaskLength <= 4096, key+".mask_length", "must be between 0 and 4096")
 	r.checkHashSecret(key, c)
 	truncated := slices.Sorted(maps.Keys(c.Truncate))
@@ -287,6 +294,14 @@ func (r *report) checkColumnRule(key string, c *ColumnRule) {
 	for _, name := range slices.Concat(c.Exclude, c.Mask, c.Hash, truncated, c.Keep) {
 		r.require(!seen[strings.ToLower(name)], key, "column %s is named twice; fix: choose one of exclude, mask, hash, truncate and keep", show(name))
 		seen[strings.ToLower(name)] = true
+	}
+}
+
+// checkPublished checks the entries of rename or compute.
+func (r *report) checkPublished(key string, entries map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
+		r.require(name != "" && !strings.ContainsAny(name, "*?"), key, "%s is not the name of one column; fix: write it without wildcards", show(name))
+		r.require(strings.TrimSpace(entries[name]) != "", childKey(key, name), "must not be empty")
 	}
 }
 

@@ -17,6 +17,9 @@ type Snapshot struct {
 
 	// Tombstones, if set, has an entry for each row. The rows are only placeholders for them.
 	Tombstones []StoredKey `json:"tombstones,omitempty"`
+
+	// Computed has the raw values of computed columns in the last messages of the rows that a repair deletes.
+	Computed map[string][]byte `json:"computed,omitempty"`
 }
 
 // StoredKey is a message key as the topic of a table holds it.

@@ -37,6 +37,12 @@ const (
 // [Value.Raw] and is not copied.
 func NewValue(c *Column, raw []byte) Value { return Value{raw: raw, col: c, state: statePresent} }
 
+// NewNull returns a NULL of a compiled column.
+func NewNull(c *Column) Value { return Value{col: c, state: stateNull} }
+
+// NewAbsent returns the value of a compiled column that an image omits.
+func NewAbsent(c *Column) Value { return Value{col: c} }
+
 // Column returns the column that the value belongs to.
 func (v *Value) Column() *Column { return v.col }
 

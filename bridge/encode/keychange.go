@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
@@ -116,6 +117,14 @@ func (p *planner) comparablePlans(a, b *plan) (_, _ *plan) {
 		return &boundA, &boundB
 	}
 	a.routing.KeyField, b.routing.KeyField = "", "" // the rules would have added it
+	if p.c.rules.RenamesKeys(b.keyed) {
+		// A renamed key column may keep its published name. If not, the next row reports the change.
+		for n := range min(len(a.key), len(b.key)) {
+			if old := &a.keyed.Columns[a.key[n]]; transform.FindColumn(b.keyed, old.Name) < 0 {
+				old.Name = b.keyed.Columns[b.key[n]].Name
+			}
+		}
+	}
 	return a, b
 }
 

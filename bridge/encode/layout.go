@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
@@ -15,11 +16,22 @@ type Layout struct {
 	KeyValue string       // the value of KeyField
 	Key      []int        // the source columns in the message key; empty if the key does not identify a row
 	Value    *event.Table // the columns in message values
+	Computed []int        // the columns of Value that expressions give
+
+	ValueNames, KeyNames transform.Names // of source columns
 
 	Filtered       bool       // a condition selects rows
 	Skipped        []event.Op // operations that filters drop
 	SkipsSnapshots bool
 	KeyHidden      bool // an inherited rule makes it a table without a key
+}
+
+// Published returns the column of Value that has the values of a source column, or nil.
+func (l *Layout) Published(source string) *event.Column {
+	if i := transform.FindColumn(l.Value, l.ValueNames.Of(source)); i >= 0 {
+		return &l.Value.Columns[i]
+	}
+	return nil
 }
 
 // Layout applies the rules to a table.
@@ -36,6 +48,13 @@ func (pl *plan) layout() Layout {
 		Filtered: pl.filter.HasConditions(), SkipsSnapshots: pl.filter.SkipsSnapshots(), KeyHidden: pl.keyHidden}
 	value, _ := pl.valueTable()
 	l.Value = timeformat.MarkKeys(value)
+	if v := pl.columns.Value; v != nil {
+		l.ValueNames = v.Names
+		l.Computed = v.Computed()
+	}
+	if k := pl.columns.Key; k != nil {
+		l.KeyNames = k.Names
+	}
 	for op := event.Insert; op <= event.Delete; op++ {
 		if pl.filter.Skips(op) {
 			l.Skipped = append(l.Skipped, op)

@@ -4,18 +4,16 @@ import (
 	"fmt"
 	"math/bits"
 
-	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
-// publishedColumns returns the bitmap of the source columns in a message's value.
+// publishedColumns returns the bitmap of the source columns that a message's value depends on.
 func (pl *plan) publishedColumns() []byte {
-	value, _ := pl.valueTable()
 	bitmap := make([]byte, (len(pl.table.Columns)+7)/8)
 	for i := range pl.table.Columns {
-		if value == pl.keyed || transform.FindColumn(value, pl.table.Columns[i].Name) >= 0 {
+		if pl.columns.Value.Reads(i) {
 			bitmap[i/8] |= 1 << (i % 8)
 		}
 	}

@@ -117,7 +117,7 @@ func (v *Previewer) SampleKeys(ctx context.Context, t *event.Table) (samples []K
 	x.s = new(Slab)
 	for n := range sqlvalue.Samples {
 		r := sampleRow(p.keyed, n)
-		o := outgoing{e: r.Event, r: r, p: p, to: &p.to}
+		o := outgoing{e: r.Event, r: r, p: p, to: &p.to, content: tombstoneContent} // only the key matters
 		if o.key, err = x.key(r, p); err == nil {
 			err = x.shape(&o)
 		}

@@ -94,6 +94,7 @@ type shaping struct {
 	filter      *transform.Filter
 	optional    []transform.OptionalColumn
 	columns     transform.Columns
+	computes    bool                 // values have computed columns
 	unchanged   *transform.Unchanged // nil unless such updates are skipped
 	partitioner *transform.Partitioner
 	identity    []int       // key and partition columns; an update to one may be split
@@ -129,6 +130,7 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if err := p.bindReplay(pl); err != nil {
 		return replayConflict(ruleError(t, err))
 	}
+	pl.computes = len(pl.columns.Value.Computed()) > 0
 	pl.shaped = pl.columns.Value != nil || pl.partitioner != nil || pl.replay != nil
 	return nil
 }
@@ -249,6 +251,7 @@ func (pl *plan) memory() int {
 	if pl.outbox != nil {
 		size += maxCachedRoutes * maxCachedRoute
 	}
+	size += filterBytes * len(pl.columns.Value.Computed())
 	if pl.filter != nil || pl.replay != nil {
 		size += filterBytes
 	}
@@ -311,7 +314,8 @@ func (x *Writer) shape(o *outgoing) (err error) {
 	if err == nil && p.replay != nil {
 		err = x.shapeReplay(o, key)
 	}
-	if err == nil && p.columns.Value != nil {
+	needless := p.computes && o.content == tombstoneContent // an expression that fails would stop the sink for nothing
+	if err == nil && p.columns.Value != nil && !needless {
 		o.r, err = p.columns.Value.Row(o.r, &x.buffers.projection)
 	}
 	if err != nil {

@@ -21,6 +21,10 @@ var measuredRules = []struct {
 	{"include-all", transform.Rules{Columns: []transform.ColumnRule{{Include: []string{"*"}}}}},
 	{"exclude-mask-truncate", transform.Rules{Columns: []transform.ColumnRule{{Exclude: []string{"city"}, Mask: []string{"street"}, MaskLength: 8, Truncate: map[string]int{"comment": 20}}}}},
 	{"hash", transform.Rules{Columns: []transform.ColumnRule{{Hash: []string{"email"}, HashSecret: "pepper"}}}},
+	{"rename", transform.Rules{Columns: []transform.ColumnRule{{Rename: map[string]string{"city": "town"}}}}},
+	{"compute-constant", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"region": "'eu'"}}}}},
+	{"compute-string", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"customer_id": "string(customer_id)"}}}}},
+	{"compute-decimal", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"cents": "int(price * 100)"}}}}},
 	{"route", transform.Rules{Routes: []transform.Route{{Regex: `bench\.(.*)`, Topic: "all.$1"}}}},
 	{"route-unique-keys", transform.Rules{Routes: []transform.Route{{Topic: "all", KeyField: "__source", KeyValue: "{schema}.{table}"}}}},
 	{"partition-by-column", transform.Rules{Partitioning: []transform.PartitionRule{{By: "columns", Columns: []string{"customer_id"}}}}},
@@ -51,7 +55,8 @@ func eventEncoder(t testing.TB, rules transform.Rules) func() {
 
 func TestRulesDoNotAllocate(t *testing.T) {
 	for _, c := range measuredRules {
-		if slices.ContainsFunc(c.rules.Filters, func(f transform.FilterRule) bool { return f.Where != "" }) {
+		hasCondition := slices.ContainsFunc(c.rules.Filters, func(f transform.FilterRule) bool { return f.Where != "" })
+		if hasCondition || c.name == "compute-decimal" { // CEL boxes its operands
 			continue
 		}
 		if n := testing.AllocsPerRun(50, eventEncoder(t, c.rules)); n > 0 {

@@ -80,9 +80,12 @@ func (p *Program) removed(t *event.Table, unreadable int) ([]bool, error) {
 	return removed, nil
 }
 
-// Succeed notes that p shapes rows that were captured under the previous rules.
-// Call it before any other method.
-func (p *Program) Succeed(previous *Program) { p.capture = p.capture.Replaying(previous.capture) }
+// Succeed notes that p shapes rows that were captured under the previous rules, whose rename
+// and compute replace its own. Call it before any other method.
+func (p *Program) Succeed(previous *Program) {
+	p.capture = p.capture.Replaying(previous.capture)
+	p.replayed = previous
+}
 
 // exclusions returns selectors for the columns that t should no longer have.
 // There are some only in a replay.

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/interpreter"
@@ -54,6 +55,7 @@ func lowerASCII(v ref.Val) ref.Val {
 // condition is a CEL program bound to a table.
 type condition struct {
 	rule      *filterRule
+	tree      *ast.AST // bound and checked
 	program   cel.Program
 	variables []variable
 	warnings  []Warning
@@ -64,6 +66,7 @@ type variable struct {
 	name     string
 	typ      *cel.Type
 	column   int
+	spelled  string // its name in the expression
 	constant ref.Val
 
 	float32  bool // the column is a FLOAT
@@ -92,6 +95,18 @@ func firstIssue(issues *cel.Issues) string {
 }
 
 func (r *filterRule) bind(t *event.Table) (*condition, error) {
+	c, err := r.check(t)
+	if err != nil {
+		return nil, err
+	}
+	if typ := c.tree.GetType(c.tree.Expr().ID()); typ.Kind() != types.BoolKind {
+		return nil, r.errorf(r.field, "the result has type %s; fix: write a condition, such as active == 1", typ.TypeName())
+	}
+	return c, nil
+}
+
+// check binds an expression of any type.
+func (r *filterRule) check(t *event.Table) (*condition, error) {
 	env, tree, err := r.parse()
 	if err != nil {
 		return nil, err
@@ -119,37 +134,40 @@ func (r *filterRule) bind(t *event.Table) (*condition, error) {
 	if issues.Err() != nil {
 		return nil, r.errorf(r.field, "type mismatch: %s; fix: compare values of one type, or convert with int(), decimal() or string()", firstIssue(issues))
 	}
-	if tree.OutputType().Kind() != types.BoolKind {
-		return nil, r.errorf(r.field, "the result has type %s; fix: write a condition, such as active == 1", tree.OutputType().TypeName())
-	}
 	program, err := env.Program(tree, cel.EvalOptions(cel.OptOptimize))
 	if err != nil {
 		return nil, r.errorf(r.field, "%v; fix: correct the expression", err)
 	}
-	return &condition{r, program, b.variables, b.warnings}, nil
+	return &condition{r, tree.NativeRep(), program, b.variables, b.warnings}, nil
 }
 
 // safeErrors are the evaluation errors that never quote a value.
 var safeErrors = []string{"division by zero", "modulus by zero", "integer overflow", "unsigned integer overflow"}
 
 func (c *condition) evaluate(r *event.Row, v *variables) (bool, error) {
+	result, err := c.run(r, v, errcode.SinkFilterFailed, "n != 0 && total / n > 5")
+	return result == types.True, err
+}
+
+// run evaluates the expression for the newest values of r. A failure has the given code, and shows guarded as its fix.
+func (c *condition) run(r *event.Row, v *variables, code errcode.Code, guarded string) (ref.Val, error) {
 	*v = variables{condition: c, row: r, text: v.text}
 	result, _, err := c.program.Eval(v)
 	switch {
 	case err == nil:
-		return result == types.True, nil
+		return result, nil
 	case v.err != nil:
-		return false, v.err
+		return nil, v.err
 	case v.sawNull && strings.HasPrefix(err.Error(), "no such overload"):
 		// The types are checked, so an operand was NULL. && and || treat this
 		// error as SQL treats UNKNOWN, and so does the result.
-		return false, nil
+		return types.NullValue, nil
 	}
 	cause := "a value is invalid for its conversion or function"
 	if slices.Contains(safeErrors, err.Error()) {
 		cause = err.Error()
 	}
-	return false, errcode.SinkFilterFailed.Errorf("%s: %s; fix: guard the operation, as in n != 0 && total / n > 5", c.rule.locate(c.rule.field), cause)
+	return nil, code.Errorf("%s: %s; fix: guard the operation, as in %s", c.rule.locate(c.rule.field), cause, guarded)
 }
 
 // variables decodes a row's columns when the program asks for them.

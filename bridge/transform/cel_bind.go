@@ -68,7 +68,7 @@ func (b *binder) bind(e ast.Expr) *cel.Type {
 				"if only some tables have the column, test it in a filter of its own with if_exists: true", name, listColumns(b.table))
 			return nil
 		}
-		return b.declareColumn(e, i)
+		return b.declareColumn(e, i, name)
 	}
 	switch e.Kind() {
 	case ast.LiteralKind:
@@ -107,9 +107,9 @@ func (b *binder) declare(e ast.Expr, v variable) {
 	e.SetKindCase(b.factory.NewIdent(e.ID(), v.name))
 }
 
-func (b *binder) declareColumn(e ast.Expr, i int) *cel.Type {
+func (b *binder) declareColumn(e ast.Expr, i int, spelled string) *cel.Type {
 	c := &b.table.Columns[i]
-	v := variable{typ: typeOf(c), column: i}
+	v := variable{typ: typeOf(c), column: i, spelled: spelled}
 	if c.Class == event.ClassFloat && !b.legacy && !b.earlier {
 		v.float32, v.decimals = true, declaredDecimals(c)
 	}

@@ -38,7 +38,29 @@ func decimalLibrary() []cel.EnvOption {
 	for _, from := range []*cel.Type{cel.StringType, cel.IntType, cel.UintType, decimalType} {
 		conversions = append(conversions, cel.Overload(from.TypeName()+"_to_decimal", []*cel.Type{from}, decimalType))
 	}
-	return append(options, cel.Function("decimal", conversions...))
+	convert := func(to *cel.Type, f func(exact) ref.Val) cel.EnvOption {
+		return cel.Function(to.TypeName(), cel.Overload("decimal_to_"+to.TypeName(), one, to, cel.UnaryBinding(func(v ref.Val) ref.Val {
+			if x, ok := v.(exact); ok {
+				return f(x)
+			}
+			return types.NoSuchOverloadErr()
+		})))
+	}
+	return append(options, cel.Function("decimal", conversions...), convert(cel.IntType, wholePart),
+		convert(cel.DoubleType, func(x exact) ref.Val { return toDouble(x) }),
+		convert(cel.StringType, func(x exact) ref.Val { return types.String(x.text()) }))
+}
+
+// wholePart drops the fraction of a decimal, as int() does for a double.
+func wholePart(x exact) ref.Val {
+	if x.long == nil {
+		whole, _ := x.split()
+		return types.Int(whole)
+	}
+	if n := x.long.BigInt(); n.IsInt64() {
+		return types.Int(n.Int64())
+	}
+	return types.NewErr("integer overflow")
 }
 
 func toDecimal(v ref.Val) ref.Val {
@@ -109,6 +131,12 @@ func (x exact) decimal() decimal.Decimal {
 	return decimal.New(x.units, int32(-x.scale))
 }
 
+// text keeps trailing zeros, as SELECT does.
+func (x exact) text() string {
+	d := x.decimal()
+	return d.StringFixed(max(-d.Exponent(), 0))
+}
+
 // split returns the parts of a short value. Both have its sign, and the fraction has shortDigits.
 func (x exact) split() (whole, fraction int64) {
 	one := int64(math.Pow10(x.scale))
@@ -120,9 +148,31 @@ func (x exact) Value() any                     { return x.decimal() }
 func (x exact) ConvertToType(ref.Type) ref.Val { return types.NoSuchOverloadErr() }
 func (x exact) Equal(o ref.Val) ref.Val        { return types.Bool(x.Compare(o) == types.IntZero) }
 func (x exact) Negate() ref.Val                { return exactOf(x.decimal().Neg()) }
-func (x exact) Add(o ref.Val) ref.Val          { return x.apply(decimal.Decimal.Add, o) }
 func (x exact) Subtract(o ref.Val) ref.Val     { return x.apply(decimal.Decimal.Sub, o) }
-func (x exact) Multiply(o ref.Val) ref.Val     { return x.apply(decimal.Decimal.Mul, o) }
+
+// shortLimit is below the largest int64 by more than a float64 can be off.
+const shortLimit = 1e18
+
+func (x exact) Add(o ref.Val) ref.Val {
+	y, short := x.bothShort(o)
+	if short && x.scale == y.scale && math.Abs(float64(x.units)+float64(y.units)) < shortLimit {
+		return exact{units: x.units + y.units, scale: x.scale}
+	}
+	return x.apply(decimal.Decimal.Add, o)
+}
+
+func (x exact) Multiply(o ref.Val) ref.Val {
+	y, short := x.bothShort(o)
+	if short && x.scale+y.scale <= shortDigits && math.Abs(float64(x.units)*float64(y.units)) < shortLimit {
+		return exact{units: x.units * y.units, scale: x.scale + y.scale}
+	}
+	return x.apply(decimal.Decimal.Mul, o)
+}
+
+func (x exact) bothShort(o ref.Val) (exact, bool) {
+	y, ok := o.(exact)
+	return y, ok && x.long == nil && y.long == nil
+}
 
 func (x exact) ConvertToNative(reflect.Type) (any, error) { return nil, errors.ErrUnsupported }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// ColumnRule removes or obscures columns. All rules that match a table apply.
+// ColumnRule removes, obscures, renames or computes columns. All rules that match a table apply.
 type ColumnRule struct {
 	Table    string         `json:"table"`
 	Include  []string       `json:"include,omitempty"`
@@ -29,6 +29,10 @@ type ColumnRule struct {
 	HashAlgorithm string `json:"hash_algorithm,omitempty"` // sha-256 by default
 	HashSecret    string `json:"-"`
 	SecretCheck   string `json:"secret_check,omitempty"` // derived from HashSecret and saved in its place
+
+	Rename     map[string]string `json:"rename,omitempty"`     // published names, by source name
+	Compute    map[string]string `json:"compute,omitempty"`    // CEL expressions, by the name of their result
+	Compatible bool              `json:"compatible,omitempty"` // both act like Connect's transforms of the value
 
 	earlier      bool // see Rules.Earlier
 	omitsDerived bool // see Rules.WithoutDerived
@@ -55,6 +59,8 @@ type columnRule struct {
 	kept      []*regexp.Regexp // see compileKept
 	mask      []byte
 	hasher    *hasher
+
+	expressions []expression
 }
 
 // selector is one name in one of a rule's lists.
@@ -131,7 +137,10 @@ func newColumnRule(spec ColumnRule, e entry) (r *columnRule, err error) {
 	if r.hasher, err = newHasher(r); err != nil {
 		return nil, err
 	}
-	return r, r.protectTables(r.Table)
+	if err := r.protectTables(r.Table); err != nil {
+		return nil, err
+	}
+	return r, r.compileExpressions()
 }
 
 // Protects reports whether a rule removes or alters the values of a column, even
@@ -169,7 +178,7 @@ type Columns struct {
 func (p *Program) Columns(t *event.Table, key []int, to Routing) (c Columns, err error) {
 	selectors := p.selectors(t)
 	for _, s := range missing(selectors, t) {
-		if !p.capture.excludes(t, s.name) && !p.GuessRemoves(t, s.name) {
+		if !p.destinationRemoves(t, s.name) {
 			return c, s.unknownColumn(t)
 		}
 	}
@@ -178,18 +187,23 @@ func (p *Program) Columns(t *event.Table, key []int, to Routing) (c Columns, err
 		return c, err
 	}
 	selectors = slices.Concat(selectors, p.capture.exclusions(t), unsaved)
-	if len(selectors) > 0 || to.SchemaName != "" {
-		if c.Value, err = projectValue(t, key, selectors, to); err != nil {
+	shape, err := p.reshape(t, key, selectors)
+	if err != nil {
+		return c, err
+	}
+	selectors = append(selectors, shape.removed...)
+	if len(selectors)+len(shape.valueNames)+len(shape.computed) > 0 || to.SchemaName != "" {
+		if c.Value, err = projectValue(t, key, selectors, &shape, to); err != nil {
 			return c, err
 		}
 	}
 	if len(key) > 0 && (c.Value != nil || to.KeyField != "") {
-		c.Key, err = projectKey(t, key, selectors, to)
+		c.Key, err = projectKey(t, key, selectors, &shape, to)
 	}
 	return c, err
 }
 
-func projectValue(t *event.Table, key []int, selectors []selector, to Routing) (*Projection, error) {
+func projectValue(t *event.Table, key []int, selectors []selector, shape *reshaping, to Routing) (*Projection, error) {
 	p := newProjection(t, to)
 	for i := range t.Columns {
 		column := &t.Columns[i]
@@ -214,6 +228,10 @@ func projectValue(t *event.Table, key []int, selectors []selector, to Routing) (
 			return nil, err
 		}
 	}
+	if err := shape.applyToValue(p, t); err != nil {
+		return nil, err
+	}
+	p.onlyRenames = len(p.from) == len(t.Columns) && len(p.edits)+len(p.computed) == 0
 	p.Key = p.indexes(key)
 	if kept := p.indexes(t.Key); len(kept) == len(t.Key) {
 		p.Table.Key = kept
@@ -247,7 +265,7 @@ func forKeys(selectors []selector) []selector {
 	return slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool { return s.rule.ClearKey })
 }
 
-func projectKey(t *event.Table, key []int, selectors []selector, to Routing) (*Projection, error) {
+func projectKey(t *event.Table, key []int, selectors []selector, shape *reshaping, to Routing) (*Projection, error) {
 	selectors = forKeys(selectors)
 	p := newProjection(t, to)
 	for _, i := range key {
@@ -260,6 +278,11 @@ func projectKey(t *event.Table, key []int, selectors []selector, to Routing) (*P
 		if err := p.add(i, column, how); err != nil {
 			return nil, err
 		}
+	}
+	p.Names = shape.keyNames
+	p.Names.apply(p.Table)
+	if err := shape.checkNames(p.Table); err != nil {
+		return nil, err
 	}
 	if to.KeyField != "" {
 		if FindColumn(p.Table, to.KeyField) >= 0 {

@@ -11,4 +11,6 @@
 // follow a row in a backlog protect it too. Exclusions and filters follow only a table's
 // origins; see heldback.go. The other rules use a column's aliases only if the table lacks the
 // configured name; see [FollowColumn].
+//
+// Renamed and computed columns are part of a [Projection], so codecs know nothing of them; see published.go.
 package transform

@@ -50,7 +50,7 @@ func (r Rules) WithoutKeep() Rules {
 	without := func(list []ColumnRule) (rest []ColumnRule) {
 		for _, c := range list {
 			c.Keep = nil
-			if c.NoInherit || len(c.Include)+len(c.Exclude)+len(c.Mask)+len(c.Hash)+len(c.Truncate) > 0 {
+			if c.NoInherit || c.Hides() || c.Reshapes() {
 				rest = append(rest, c)
 			}
 		}

@@ -18,6 +18,7 @@ type Buffer struct {
 	text, scratch []byte
 	hashes        map[*hasher]hash.Hash
 	variables     variables
+	former        event.Row // an update's row without its after image
 }
 
 // Projection derives rows of Table from source rows. Codecs see only these, so
@@ -25,8 +26,12 @@ type Buffer struct {
 type Projection struct {
 	Table *event.Table
 	Key   []int // the columns of Table that are in the message key
+	Names Names // nil unless a rule renames or computes columns
 
-	from   []int // the source index of each column
+	onlyRenames bool // the source's images are also those of Table
+	computed    []*computed
+
+	from   []int // the source index of each column, or computedSource
 	edits  []edit
 	origin []byte // the value of a route's key field, which is the last column
 }
@@ -73,12 +78,26 @@ func (p *Projection) indexes(source []int) (kept []int) {
 	return kept
 }
 
-// Same reports whether two projections of one table with one route give the
+// Reads reports whether the values of a source column are published, or are an input of some that are. p may be nil.
+func (p *Projection) Reads(source int) bool {
+	return p == nil || slices.Contains(p.from, source) || slices.ContainsFunc(p.computed, func(c *computed) bool { return slices.Contains(c.inputs, source) })
+}
+
+// Computed returns the indexes of the computed columns in Table. p may be nil.
+func (p *Projection) Computed() (columns []int) {
+	for i := 0; p != nil && i < len(p.computed); i++ {
+		columns = append(columns, p.computed[i].index)
+	}
+	return columns
+}
+
+// Same reports whether two projections of one table with one route and the same renames give the
 // same rows. A nil projection equals one that only selects the columns in all.
 func (p *Projection) Same(o *Projection, all []int) bool {
 	identity := &Projection{from: all}
 	p, o = cmp.Or(p, identity), cmp.Or(o, identity)
-	return slices.Equal(p.from, o.from) && slices.EqualFunc(p.edits, o.edits, func(a, b edit) bool { return a.index == b.index && a.same(b.treatment) })
+	sameResults := slices.EqualFunc(p.computed, o.computed, func(a, b *computed) bool { return a.rule == b.rule })
+	return sameResults && slices.Equal(p.from, o.from) && slices.EqualFunc(p.edits, o.edits, func(a, b edit) bool { return a.index == b.index && a.same(b.treatment) })
 }
 
 // LacksSecret reports whether p hashes a column for a saved rule whose secret
@@ -93,6 +112,9 @@ func (p *Projection) LacksSecret() bool {
 func (p *Projection) Row(r *event.Row, b *Buffer) (_ *event.Row, err error) {
 	b.row, b.text = *r, b.text[:0]
 	b.row.Table = p.Table
+	if p.onlyRenames {
+		return &b.row, nil
+	}
 	if r.Before != nil {
 		b.before = p.pick(b.before, r.Before)
 		b.row.Before, err = b.before, p.edit(b.before, b)
@@ -100,6 +122,13 @@ func (p *Projection) Row(r *event.Row, b *Buffer) (_ *event.Row, err error) {
 	if r.After != nil && err == nil {
 		b.after = p.pick(b.after, r.After)
 		b.row.After, err = b.after, p.edit(b.after, b)
+	}
+	if len(p.computed) == 0 || err != nil {
+		return &b.row, err
+	}
+	if err = p.compute(b.row.Values(), r, b); err == nil && r.Op == event.Update {
+		b.former = event.Row{Event: r.Event, Op: event.Insert, After: r.Before}
+		err = p.compute(b.before, &b.former, b)
 	}
 	return &b.row, err
 }
@@ -129,7 +158,7 @@ func NewestValue(r *event.Row, i int) *event.Value {
 func (p *Projection) pick(dst, image []event.Value) []event.Value {
 	dst = slices.Grow(dst[:0], len(p.from))[:len(p.from)]
 	for i, from := range p.from {
-		dst[i] = image[from]
+		dst[i] = image[max(from, 0)] // compute overwrites a computedSource
 	}
 	return dst
 }

@@ -44,7 +44,8 @@ type Program struct {
 	filters      []*filterRule
 	outbox       []*outboxRule
 	capture      *Capture
-	byName       bool // see Rules
+	byName       bool     // see Rules
+	replayed     *Program // see Succeed
 }
 
 // Compile checks everything that does not depend on a table's definition.

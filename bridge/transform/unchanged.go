@@ -27,8 +27,9 @@ func NewUnchanged(t *event.Table, value *Projection, identity []int) *Unchanged 
 		}
 	}
 	for i := range t.Columns {
-		published := value == nil || slices.Contains(value.from, i)
-		if published && !slices.Contains(u.obscured.from, i) || slices.Contains(identity, i) {
+		inClear := value.Reads(i) && !slices.Contains(u.obscured.from, i)
+		isInput := value != nil && slices.ContainsFunc(value.computed, func(c *computed) bool { return slices.Contains(c.inputs, i) })
+		if inClear || isInput || slices.Contains(identity, i) {
 			u.compared = append(u.compared, i)
 		}
 	}

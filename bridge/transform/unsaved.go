@@ -21,13 +21,20 @@ func (p *Program) Kept(t *event.Table) (kept []int) {
 	return kept
 }
 
-// Deciding returns the columns that filters, the partitioning and an outbox's key read,
+// Deciding returns the columns that filters, expressions, the partitioning and an outbox's key read,
 // whether they are removed or not.
 func (p *Program) Deciding(t *event.Table) (columns []int, err error) {
 	if p.IsOutbox(t) {
 		if columns, err = p.OutboxKey(t); err != nil {
 			return nil, err
 		}
+	}
+	shape, err := p.reshape(t, nil, p.selectors(t))
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range shape.computed {
+		columns = append(columns, c.inputs...)
 	}
 	partitioner, err := p.Partitioner(t, nil)
 	if err != nil {

@@ -27,6 +27,9 @@ type Repair struct {
 	Deletes [][]byte `json:"deletes,omitempty"` // published as deletes if no row has a byte-identical key
 	Reason  string   `json:"reason,omitempty"`  // for the header of its messages
 
+	// Computed is the [event.Snapshot.Computed] of Deletes.
+	Computed map[string][]byte `json:"computed,omitempty"`
+
 	// Former is the [event.Drift.Definition] of a dropped table. With it, the deletes
 	// are published although the table does not exist.
 	Former string `json:"former,omitempty"`
@@ -45,7 +48,7 @@ func (r *Repair) Len() int { return len(r.Keys) + len(r.Deletes) + len(r.Tombsto
 // TombstoneOverhead is what a key adds to [Repair.Size] besides its bytes.
 const TombstoneOverhead = 32
 
-// Size returns the bytes of Former and of the images, plus four for each. r may be nil.
+// Size returns the bytes of Former, of Computed and of the images, plus four for each. r may be nil.
 func (r *Repair) Size() (n int) {
 	if r != nil {
 		n = len(r.Former)
@@ -53,6 +56,9 @@ func (r *Repair) Size() (n int) {
 			for _, image := range images {
 				n += len(image) + 4
 			}
+		}
+		for id, value := range r.Computed {
+			n += len(id) + len(value)
 		}
 		for _, stored := range r.Tombstones {
 			n += len(stored.Key) + TombstoneOverhead

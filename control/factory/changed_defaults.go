@@ -80,7 +80,8 @@ func changesDeleteMode(earlier, now *config.Sink) bool {
 
 func hasTimestampKey(t *event.Table, l encode.Layout) bool {
 	return slices.ContainsFunc(l.Key, func(i int) bool {
-		hashed := slices.ContainsFunc(l.Value.Columns, func(c event.Column) bool { return c.Name == t.Columns[i].Name && c.Masked })
+		published := l.Published(t.Columns[i].Name)
+		hashed := published != nil && published.Masked
 		return t.Columns[i].Class == event.ClassTimestamp && !hashed
 	})
 }

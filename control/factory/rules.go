@@ -21,6 +21,9 @@ func rules(d *config.Destination, s *config.Sink) (out transform.Rules) {
 	for _, c := range s.Columns {
 		rule := transform.ColumnRule{Table: c.Table, Include: c.Include, Exclude: c.Exclude, Mask: c.Mask, Hash: c.Hash, Truncate: c.Truncate, Keep: c.Keep,
 			IfExists: c.IfExists, NoInherit: isFalse(c.Inherit), ClearKey: c.ClearKey, TruncateUTF16: c.TruncateUTF16}
+		rule.Rename = c.Rename
+		rule.Compute = c.Compute
+		rule.Compatible = rule.Reshapes() && s.Compatibility != ""
 		if len(c.Mask) > 0 {
 			rule.MaskLength = *c.MaskLength
 		}

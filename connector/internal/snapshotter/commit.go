@@ -141,6 +141,9 @@ func (t *task) saveChunk(s *Stream, rows *tableread.Chunk, after snapshot.Progre
 	if repair := t.request.Repair; repair != nil {
 		chunk.Snapshot.Reason = repair.Reason
 		chunk.Snapshot.Tombstones = t.keptTombstones
+		if chunk.Delete {
+			chunk.Snapshot.Computed = repair.Computed
+		}
 	}
 	needed, err := s.NeededColumns(chunk.Snapshot.Clients, chunk.Table)
 	if err == nil {

@@ -24,7 +24,9 @@ func splitRules(r bridge.Recipe, d *config.Destination, s *config.Sink) (base st
 	}
 	hiding := r.Rules.WithoutKeep()
 	for _, rule := range hiding.Columns {
-		add("columns", rule.Table, rule)
+		if rule.Hides() || rule.NoInherit {
+			add("columns", rule.Table, rule)
+		}
 	}
 	for _, rule := range hiding.Captured {
 		add("captured", rule.Table, rule)
@@ -32,6 +34,9 @@ func splitRules(r bridge.Recipe, d *config.Destination, s *config.Sink) (base st
 	columns = rules
 	for list, entries := range [][]transform.ColumnRule{r.Rules.Columns, r.Rules.Captured} {
 		for _, rule := range entries {
+			if rule.Reshapes() {
+				add("published", rule.Table, []any{rule.Rename, rule.Compute, rule.IfExists})
+			}
 			if len(rule.Keep) > 0 {
 				rules = append(rules, drift.Rule{Tables: rule.Table, Hash: drift.Hash(list, rule.Keep), Keeps: true})
 			}

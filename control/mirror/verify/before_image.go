@@ -17,7 +17,7 @@ func (c *topicReader) surfaceHiddenValues(t *table, m *entry, value *message.Val
 		return
 	}
 	for _, old := range value.Before {
-		hidden := mayOmitExcluded && !slices.Contains(t.revealed, string(old.Name))
+		hidden := mayOmitExcluded && !slices.Contains(t.revealed, string(old.Name)) && !t.computes(old.Name)
 		for i := range t.edited {
 			if t.edited[i].Name == string(old.Name) {
 				hidden = predatesMasks && c.breaksRule(t, &t.edited[i], &old)

@@ -27,11 +27,11 @@ func (e NotIndexed) Error() string { return string(e) }
 // CheckIndexable returns a [NotIndexed] unless a sink's messages have the exact values of the columns.
 func CheckIndexable(s *config.Sink, layout *encode.Layout, columns []string) error {
 	for _, name := range columns {
-		i := transform.FindColumn(layout.Value, name)
-		if i < 0 || layout.Value.Columns[i].Masked || layout.Value.Columns[i].TruncatedTo > 0 {
+		c := layout.Published(name)
+		if c == nil || c.Masked || c.TruncatedTo > 0 {
 			return NotIndexed("column rules hide " + name)
 		}
-		if mayRound(s, &layout.Value.Columns[i]) {
+		if mayRound(s, c) {
 			return NotIndexed("messages may not have the exact value of " + name)
 		}
 	}

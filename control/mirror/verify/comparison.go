@@ -46,7 +46,7 @@ func newComparison(s *selection, topic *topic) *comparison {
 			t.columns = topic.tables[twin].columns
 		}
 		for _, i := range t.layout.Key {
-			t.keyColumns = append(t.keyColumns, c.topicReader.digester.id([]byte(c.session.fieldName(t.definition.Columns[i].Name))))
+			t.keyColumns = append(t.keyColumns, c.topicReader.digester.id([]byte(c.session.fieldName(t.layout.ValueNames.Of(t.definition.Columns[i].Name)))))
 		}
 	}
 	return c

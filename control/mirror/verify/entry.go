@@ -52,6 +52,7 @@ type entry struct {
 	unmasked digests // of a row: its columns without column rules, if it has any
 	label    []byte  // the key, for display
 	image    []byte  // the row image for a repair; of a row, only its primary key
+	computed []byte  // JSON: the values of computed columns that go with the image of a message
 	stored   []byte  // the message's key, for a tombstone
 }
 
@@ -75,7 +76,7 @@ func (e *entry) append(dst []byte) []byte {
 	dst = be.AppendUint32(be.AppendUint32(be.AppendUint64(dst, e.keyBytes), e.keyNames), e.flags)
 	for _, n := range [...]int{
 		int(e.table - otherTable), int(e.partition + 1), int(e.producer), e.snapshot,
-		len(e.columns), len(e.unmasked), len(e.label), len(e.image),
+		len(e.columns), len(e.unmasked), len(e.label), len(e.image), len(e.computed),
 	} {
 		dst = binary.AppendUvarint(dst, uint64(n))
 	}
@@ -83,7 +84,8 @@ func (e *entry) append(dst []byte) []byte {
 		dst = be.AppendUint64(be.AppendUint64(dst, uint64(e.sequence)), uint64(e.time))
 	}
 	dst = append(append(dst, e.columns...), e.unmasked...)
-	return append(append(append(dst, e.label...), e.image...), e.stored...)
+	dst = append(append(dst, e.label...), e.image...)
+	return append(append(dst, e.computed...), e.stored...)
 }
 
 // decode reverses append. Afterwards, e aliases b.
@@ -93,7 +95,7 @@ func (e *entry) decode(b []byte) {
 	e.keyBytes = be.Uint64(head[9:])
 	e.keyNames = be.Uint32(head[17:])
 	e.flags = be.Uint32(head[21:])
-	var numbers [8]int
+	var numbers [9]int
 	at := entryHeadBytes
 	for i := range numbers {
 		n, size := uint64(b[at]), 1
@@ -111,5 +113,6 @@ func (e *entry) decode(b []byte) {
 		e.sequence, e.time = int64(be.Uint64(take(8))), int64(be.Uint64(take(8)))
 	}
 	e.columns, e.unmasked, e.label, e.image = take(numbers[4]), take(numbers[5]), take(numbers[6]), take(numbers[7])
+	e.computed = take(numbers[8])
 	e.stored = b[at:]
 }

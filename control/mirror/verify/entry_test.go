@@ -9,7 +9,7 @@ func TestEntriesSurviveTheirGroup(t *testing.T) {
 	entries := []entry{
 		{key: keyDigest{1, 15: 2}, phase: phaseLater, index: 1 << 40, table: otherTable, partition: 300, producer: 1000,
 			flags: flagSelected | flagOwn, keyBytes: 1<<63 + 1, keyNames: 1 << 31, snapshot: 2, sequence: 1 << 55, time: -1,
-			columns: make(digests, 240), unmasked: digests("u"), label: []byte("label"), image: []byte("image"), stored: []byte("key")},
+			columns: make(digests, 240), unmasked: digests("u"), label: []byte("label"), image: []byte("image"), computed: []byte("{}"), stored: []byte("key")},
 		{phase: phaseRow, table: 70000, partition: -1, label: []byte("row")},
 	}
 	var g keyGroup

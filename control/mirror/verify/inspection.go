@@ -105,7 +105,7 @@ func (c *inspection) setRow(e *entry, key *message.Key, row []message.Field) {
 	}
 	t := c.selection.tables[e.table]
 	if admitted && c.session.opts.DeleteExtra && e.is(flagOwn|flagAdopted) {
-		e.image = t.imager.Image(key, row, maxImageBytes)
+		t.keepImage(e, &c.session.format.Format, key, row)
 	}
 	for i := 0; c.session.format.omitsNulls && e.sequence > 0 && i < e.columns.len(); i++ {
 		column, _ := e.columns.at(i)

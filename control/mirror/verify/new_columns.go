@@ -60,8 +60,8 @@ func (s *services) mustPublishEveryRow(t *table) bool {
 
 // gainedValue reports whether an added column is published, and never as NULL.
 func (t *table) gainedValue(known *drift.Table) bool {
-	added := known.AddedColumns()
-	return slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool {
-		return slices.Contains(added, c.Name) && !c.Nullable && !c.Masked && c.Virtual == event.VirtualNone
+	return slices.ContainsFunc(known.AddedColumns(), func(name string) bool {
+		c := t.layout.Published(name)
+		return c != nil && !c.Nullable && !c.Masked && c.Virtual == event.VirtualNone
 	})
 }

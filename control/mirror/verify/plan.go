@@ -121,7 +121,11 @@ func (h *planHeader) decode(record []byte) []byte {
 
 func (p *plan) put(t *table, b *bucket, s step, e *entry, data []byte, count *int64) (err error) {
 	header := planHeader{t.id, s, e.index, b.id, e.partition, e.keyBytes, e.columns.sumWithout(t.keyColumns)}
-	p.buffer = append(header.append(p.buffer[:0]), data...)
+	p.buffer = header.append(p.buffer[:0])
+	if s == stepDelete {
+		p.buffer = append(p.buffer, e.computed...)
+	}
+	p.buffer = append(p.buffer, data...)
 	if err = p.records.Add(p.buffer); err == nil {
 		p.bytes[b.Last] += int64(len(p.buffer))
 		*count++

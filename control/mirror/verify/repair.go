@@ -170,7 +170,9 @@ func (r *repairBatch) flush(ctx context.Context) error {
 		case stepTombstone:
 			request.Tombstones = append(request.Tombstones, event.StoredKey{Partition: item.Partition, Key: item.data})
 		case stepDelete:
-			request.Deletes = append(request.Deletes, item.data)
+			if err := request.addDelete(t, item.data); err != nil {
+				return err
+			}
 		default:
 			request.Keys = append(request.Keys, item.data)
 		}

@@ -14,6 +14,7 @@ type Request struct {
 	// These are as in snapshot.Repair.
 	Layout, Former string
 	Keys, Deletes  [][]byte
+	Computed       map[string][]byte
 	Tombstones     []event.StoredKey
 	Compared       [][2]int64
 
@@ -31,7 +32,7 @@ func (r *Request) Order(reason string) admin.SnapshotOrder {
 		return order
 	}
 	order.Repair = &admin.SnapshotRepair{Schema: r.Table.Schema, Table: r.Table.Table, Reason: reason,
-		Layout: r.Layout, Former: r.Former, Keys: r.Keys, Deletes: r.Deletes, Compared: r.Compared}
+		Layout: r.Layout, Former: r.Former, Keys: r.Keys, Deletes: r.Deletes, Computed: r.Computed, Compared: r.Compared}
 	for _, key := range r.Tombstones {
 		order.Repair.Tombstones = append(order.Repair.Tombstones, admin.StoredKey(key))
 	}

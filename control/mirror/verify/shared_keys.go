@@ -3,7 +3,6 @@ package verify
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -86,8 +85,8 @@ func (s *shaper) losslessFix(t *table, c *event.Column) string {
 
 // protects reports whether column rules hide or change a column's values.
 func (t *table) protects(c *event.Column) bool {
-	i := slices.IndexFunc(t.layout.Value.Columns, func(published event.Column) bool { return published.Name == c.Name })
-	return i < 0 || t.layout.Value.Columns[i].Masked || t.layout.Value.Columns[i].TruncatedTo > 0
+	published := t.layout.Published(c.Name)
+	return published == nil || published.Masked || published.TruncatedTo > 0
 }
 
 // primaryKeyOf returns the values in the image of a row's entry.

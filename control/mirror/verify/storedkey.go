@@ -50,9 +50,11 @@ func (t *table) columnFields(key *message.Key) (fields []message.Field) {
 	return fields
 }
 
-// columnOf returns the index of a field's source column, or -1.
+// columnOf returns the index of a key field's source column, or -1.
 func (s *shaper) columnOf(t *table, field []byte) int {
-	return slices.IndexFunc(t.definition.Columns, func(c event.Column) bool { return strings.EqualFold(s.fieldName(c.Name), string(field)) })
+	return slices.IndexFunc(t.definition.Columns, func(c event.Column) bool {
+		return strings.EqualFold(s.fieldName(t.layout.KeyNames.Of(c.Name)), string(field))
+	})
 }
 
 func (s *shaper) formOf(t *table, key *message.Key) keyForm {
@@ -101,11 +103,11 @@ func (s *shaper) rulesHide(column string) bool {
 
 // publishes reports whether the sink's current rules could give a column this JSON value.
 func (t *table) publishes(source *event.Column, value []byte) bool {
-	i := slices.IndexFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.Name == source.Name })
-	if i < 0 || t.layout.Value.Columns[i].TruncatedTo > 0 {
+	published := t.layout.Published(source.Name)
+	if published == nil || published.TruncatedTo > 0 {
 		return false
 	}
-	if !t.layout.Value.Columns[i].Masked {
+	if !published.Masked {
 		return true
 	}
 	// A column that is declared with the length of a hash may hold clear values that look like one.

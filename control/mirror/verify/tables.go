@@ -24,7 +24,8 @@ type table struct {
 	layout     encode.Layout
 	fill       fillScope
 	imager     *message.Imager
-	revealed   []string       // the field of each column, or "" if it is removed, masked or hashed
+	revealed   []string // the field of each column, or "" if it is removed, masked, hashed or replaced
+	computed   []computedField
 	keyless    bool           // only a dropped one is compared, to show that it has left no keys
 	hides      bool           // column rules may apply to it
 	edited     []event.Column // the columns whose values they change, named as in messages
@@ -93,7 +94,8 @@ func (s *shaper) applyRules(ctx context.Context, t *table) (err error) {
 		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip")
 	}
 	t.revealed, t.fill = s.revealedFields(t), s.fillScopeOf(t)
-	t.imager = message.NewImager(&s.format.Format, timeformat.MarkKeys(t.definition, t.layout.Key...), t.revealed)
+	t.imager = message.NewImager(&s.format.Format, timeformat.MarkKeys(t.definition, t.layout.Key...), t.revealed, t.layout.KeyNames.Of)
+	t.computed = s.computedFields(t)
 	for _, c := range t.layout.Value.Columns {
 		if c.Masked || c.TruncatedTo > 0 {
 			c.Name = s.fieldName(c.Name)
@@ -127,9 +129,8 @@ func (t *table) hidesPrimaryKey() bool {
 func (s *shaper) revealedFields(t *table) []string {
 	fields := make([]string, len(t.definition.Columns))
 	for i := range fields {
-		name := t.definition.Columns[i].Name
-		if slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.Name == name && !c.Masked }) {
-			fields[i] = s.fieldName(name)
+		if c := t.layout.Published(t.definition.Columns[i].Name); c != nil && !c.Masked {
+			fields[i] = s.fieldName(c.Name)
 		}
 	}
 	return fields

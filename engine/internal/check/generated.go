@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
@@ -60,7 +59,7 @@ func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewe
 			return // the check of the rules reports the error
 		}
 		for _, column := range columnsOf(t) {
-			if transform.FindColumn(layout.Value, column) >= 0 {
+			if layout.Published(column) != nil {
 				names = append(names, t.Schema+"."+t.Table+"."+column)
 			}
 		}

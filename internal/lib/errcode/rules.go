@@ -26,6 +26,9 @@ var (
 	SinkFilterFailed = define("SINK_FILTER_FAILED", NeedsEdit|OnlyDelays,
 		"A filter's `where` fails on a row, for example with a division by zero.",
 		"Guard the operation with `&&` and reload. Or drop the transaction with `binlogmq recover --choice skip`.")
+	SinkComputeFailed = define("SINK_COMPUTE_FAILED", NeedsEdit|OnlyDelays,
+		"An expression of [`compute`](rules.md#computed-columns) fails on a row, for example with a division by zero.",
+		"Guard the operation with `? :` and reload. Or drop the transaction with `binlogmq recover --choice skip`.")
 	SinkReplayConflict = define("SINK_REPLAY_CONFLICT", KindEpoch,
 		"The rules changed after a crash, and the replay cannot both obey them and reproduce the earlier messages.",
 		"Correct the cause in the message, or run the previous configuration until a graceful shutdown if its rules are acceptable. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")

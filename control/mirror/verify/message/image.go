@@ -17,12 +17,18 @@ type Imager struct {
 	table  *event.Table
 	key    []int
 	names  []string
+
+	keyNames []string // of each column, if it were in a message key
 }
 
 // NewImager returns an Imager for a table. names has the message field of each
-// column, or "" if message values do not reveal the column.
-func NewImager(format *Format, t *event.Table, names []string) *Imager {
-	return &Imager{format: format, table: t, key: t.WithUniqueKey().Key, names: names}
+// column, or "" if message values do not reveal the column. inKey returns a column's name in keys.
+func NewImager(format *Format, t *event.Table, names []string, inKey func(column string) string) *Imager {
+	m := &Imager{format: format, table: t, key: t.WithUniqueKey().Key, names: names}
+	for i := range t.Columns {
+		m.keyNames = append(m.keyNames, inKey(t.Columns[i].Name))
+	}
+	return m
 }
 
 // Image returns a row image of at most limit bytes, or nil if the primary key
@@ -44,7 +50,7 @@ func (m *Imager) KeyImage(key *Key, row []Field) []byte { return m.build(key, ro
 // A lookup of its image then does not show that the row is gone.
 func (m *Imager) IsAmbiguous(key *Key, row []Field) bool {
 	return slices.ContainsFunc(m.key, func(i int) bool {
-		f := cmp.Or(find(key.Fields, m.names[i]), find(row, m.names[i]))
+		f := cmp.Or(find(key.Fields, m.keyNames[i]), find(key.Fields, m.names[i]), find(row, m.names[i]))
 		return f != nil && m.format.mayBeSubstitute(&m.table.Columns[i], f)
 	})
 }
@@ -55,7 +61,7 @@ func (m *Imager) build(key *Key, row []Field, longest int) []byte {
 	next := 0                                                   // fields are usually in the order of the columns
 	for i, name := range m.names {
 		c, inKey := &m.table.Columns[i], slices.Contains(m.key, i)
-		f := find(key.Fields, c.Name)
+		f := find(key.Fields, m.keyNames[i])
 		if at := indexFrom(row, name, next); at >= 0 {
 			f = cmp.Or(f, &row[at])
 			next = at + 1

@@ -61,7 +61,7 @@ func imagerFor(f *Format, table *event.Table) *Imager {
 	for _, c := range table.Columns {
 		names = append(names, c.Name)
 	}
-	return NewImager(f, table, names)
+	return NewImager(f, table, names, func(column string) string { return column })
 }
 
 func TestRebuiltRowsEncodeToTheSameMessage(t *testing.T) {
