@@ -16,7 +16,7 @@ func TestOldIncludeOptionsGetTheirFilter(t *testing.T) {
 
 func TestRenamesCanBeIgnored(t *testing.T) {
 	const renames = unwrapBase + "transforms=t,r\ntransforms.r.type=org.apache.kafka.connect.transforms.ReplaceField$Value\ntransforms.r.renames=a:b"
-	expect(t, describe(t, Input{}, renames), "[MIGRATE_UNSUPPORTED] ... --ignore transforms.r.renames")
+	expect(t, describe(t, Input{}, renames+",__deleted:gone"), "[MIGRATE_UNSUPPORTED] ... --ignore transforms.r.renames")
 	got := describe(t, Input{Ignore: []string{"transforms.r.renames"}}, renames)
 	expect(t, got, "unwrap:")
 	reject(t, got, "if_exists")

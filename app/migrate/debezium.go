@@ -36,6 +36,7 @@ type debezium struct {
 	unwrapped    bool
 	rewrites     bool // unwrapped deletes keep their row, and rows have __deleted
 	keyFromValue bool
+	fields       rowFields
 	outboxTables []string
 	outboxTopic  string
 }

@@ -43,6 +43,7 @@ func (d *debezium) translateTransforms() {
 		}
 		d.apply(rejected(s.keyPrefix+"*", "this option of the transform has no equivalent"))
 	}
+	d.addRenames()
 	d.addRoutes()
 }
 
@@ -95,21 +96,20 @@ func (s smt) translate() {
 		s.warn("%s: a row's schema, if messages have one, is no longer marked optional", s.class.Option)
 	case "ValueToKey":
 		s.requireFlatRows("key_columns")
-		s.sink.add("key_columns").set("table", "*.*").set("columns", s.option("key_columns", "fields").list(","))
+		fields := s.option("key_columns", "fields")
+		s.requireSourceFields(fields)
+		s.sink.add("key_columns").set("table", "*.*").set("columns", fields.list(","))
 		s.keyFromValue = true
 		s.warn("%s: an update of the key columns becomes a delete and an insert, and key schemas keep their names", s.class.Option)
 	case "ExtractField$Key":
 		s.class.resolve(Mapped, "debezium.key.field")
 		s.sink.child("debezium").set("key.field", s.option("debezium.key.field", "field").value)
 	case "ReplaceField$Value":
-		s.requireFlatRows("columns.exclude")
-		o := s.option("columns.exclude", "exclude", "blacklist")
-		if strings.Contains(o.value, "__") {
-			o.reject("only columns can be removed")
-		}
-		if columns := o.list(","); columns != nil {
-			s.sink.add("columns").set("table", "*.*").set("exclude", columns).set("if_exists", true).set("clear_key", true)
-		}
+		s.translateReplaceField()
+	case "Cast$Value":
+		s.translateCast()
+	case "InsertField$Value":
+		s.translateInsertField()
 	case "InsertHeader":
 		s.translateInsertHeader()
 	case "ReadToInsertEvent":
@@ -186,9 +186,23 @@ func (s smt) translateUnwrap() {
 			unwrap.set(key+".prefix", &prefix.value)
 		}
 	}
+	s.noteAddedFields()
 	s.apply(droppedUnless("false", s.keyPrefix+"replace.null.with.default", "NULL always stays null"),
 		rejectedUnless("false", s.keyPrefix+"operation.header"),
 		unnecessary(s.keyPrefix+"drop.fields.keep.* "+s.keyPrefix+"drop.fields.from.key "+s.keyPrefix+"drop.deletes", reasonUnused))
+}
+
+// noteAddedFields keeps later transforms from taking the fields of add.fields for columns.
+func (s smt) noteAddedFields() {
+	prefix := s.options[s.keyPrefix+"add.fields.prefix"]
+	if prefix == nil { // columnsOf knows the default
+		return
+	}
+	for _, field := range s.peek(s.keyPrefix + "add.fields").list(",") {
+		if parsed, err := envelope.Parse(field, prefix.value); err == nil {
+			s.fields.added = append(s.fields.added, parsed.Name)
+		}
+	}
 }
 
 // useRemovedOption treats an option that Debezium 1.3 removed like its successor, if the connector may be older.

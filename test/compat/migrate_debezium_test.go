@@ -53,6 +53,7 @@ DELETE FROM orders_2 WHERE id = 1
 INSERT INTO log VALUES ('a'), ('b')
 UPDATE log SET line = 'c' WHERE line = 'a'
 ALTER TABLE users ADD COLUMN badge INT
+UPDATE users SET badge = 7 WHERE id = 3
 DELETE FROM users WHERE id = 2
 INSERT INTO outbox VALUES ('e2', 'Customer', '1', 'Deleted', NULL), ('e3', 'Customer', '2', 'Noted', 'not JSON')
 UPDATE outbox SET type = 'Sent' WHERE id = 'e3'

@@ -52,6 +52,31 @@ flat_key:
   transforms.second.type: org.apache.kafka.connect.transforms.RegexRouter
   transforms.second.regex: (.*)_users
   transforms.second.replacement: $1_people
+renamed_and_cast:
+  <<: *unwrap
+  transforms: unwrap,rename,cast
+  transforms.unwrap.delete.tombstone.handling.mode: rewrite
+  transforms.rename.type: org.apache.kafka.connect.transforms.ReplaceField$Value
+  transforms.rename.exclude: password
+  transforms.rename.renames: id:row_id,total:amount,phone:bio,bio:phone
+  transforms.cast.type: org.apache.kafka.connect.transforms.Cast$Value
+  transforms.cast.spec: amount:float64,state:string,badge:string,email:string
+inserted: &inserted
+  <<: *unwrap
+  transforms: unwrap,zone,cast,region
+  transforms.unwrap.delete.tombstone.handling.mode: drop
+  transforms.zone.type: org.apache.kafka.connect.transforms.InsertField$Value
+  transforms.zone.static.field: zone
+  transforms.zone.static.value: Zoë's "1\2"
+  transforms.region.type: org.apache.kafka.connect.transforms.InsertField$Value
+  transforms.region.static.field: region
+  transforms.region.static.value: eu
+  transforms.cast.type: org.apache.kafka.connect.transforms.Cast$Value
+  transforms.cast.spec: total:string,badge:boolean
+inserted_bare:
+  <<: [*bare, *inserted]
+  transforms.unwrap.delete.tombstone.handling.mode: tombstone
+  transforms.cast.spec: total:int64,badge:float64
 after: &after
   <<: *bare # with schemas, the row is optional only in Debezium
   transforms: after
