@@ -39,12 +39,17 @@ A record of removed rows stays if the topic may no longer have their keys.
 With --key, verify lists the retained messages of one key, oldest first, and
 compares only its row. That changes no table's state.
 
+With --rehearse, verify compares the topics of Debezium or Maxwell with what the
+sink would publish, before it has ever run. It writes nothing, and exits with 1
+if consumers would see a difference or a table with rows is not verified.
+
 Exit codes: 0 no difference, 1 a difference or a failure, 2 invalid arguments or
 a table that cannot be compared.`,
 		Example: `  binlogmq verify
   binlogmq verify --tables shop.orders --rate 20000
   binlogmq verify --tables shop.orders --key 42
-  binlogmq verify --repair --delete-extra`,
+  binlogmq verify --repair --delete-extra
+  binlogmq verify --rehearse --limit 1000`,
 		PreRunE: func(*cobra.Command, []string) error {
 			opts.Tables = tablefilter.SplitList(tables)
 			return a.checkVerifyFlags(&opts)
@@ -62,6 +67,8 @@ a table that cannot be compared.`,
 	flags.BoolVar(&opts.Strict, "strict", false, "treat unknown keys as differences, also for --repair")
 	flags.BoolVar(&opts.Repair, "repair", false, "republish missing and stale rows, after showing the plan")
 	flags.BoolVar(&opts.DeleteExtra, "delete-extra", false, "with --repair, also delete extra keys that this sink provably wrote")
+	flags.BoolVar(&opts.Rehearse, "rehearse", false, "compare another tool's topics with what the sink would publish")
+	flags.IntVar(&opts.Limit, "limit", 0, "with --rehearse, compare only about this many recently changed `rows` of each table")
 	a.adminFlags(cmd)
 	a.jsonFlag(cmd)
 	a.yesFlag(cmd)
@@ -77,6 +84,10 @@ func (a *app) checkVerifyFlags(opts *verify.Options) error {
 		return errcode.CLIUsage.New("--rate, --topic-rate and --wait must be positive")
 	case opts.Examples < 0 || opts.Examples > maxVerifyExamples:
 		return errcode.CLIUsage.Errorf("--examples must be between 0 and %d", maxVerifyExamples)
+	case opts.Limit < 0, opts.Limit > 0 && !opts.Rehearse:
+		return errcode.CLIUsage.New("--limit must be positive, and needs --rehearse")
+	case opts.Rehearse && (opts.Repair || opts.Strict || len(opts.Key) > 0):
+		return errcode.CLIUsage.New("--rehearse only compares whole tables; fix: leave out --repair, --strict and --key")
 	case len(opts.Key) > 0 && (opts.Repair || opts.DeleteExtra):
 		return errcode.CLIUsage.New("--key does not repair; fix: leave out --key to repair the whole table")
 	case len(opts.Key) > 0 && len(opts.Tables) == 0:
@@ -98,6 +109,9 @@ func (a *app) verify(ctx context.Context, o *operator.Operator, sink string, opt
 		if err := t.requireSecrets(o.Config, ""); err != nil {
 			return err
 		}
+	}
+	if opts.Rehearse {
+		return a.rehearse(ctx, o, targets, opts)
 	}
 	printer := newVerifyPrinter(a)
 	if opts.Progress = printer.progress; a.json {

@@ -34,6 +34,9 @@
 //
 // For one key, a follower replaces both stages. It is an inspection that also lists the messages.
 //
+// A rehearsal (rehearse.go) compares another tool's topics with what a sink would publish. It shares
+// the selection, the topic reader and the format, but has no cursor to wait for.
+//
 // Two files deal with a topic's past. lingering_deletes.go finds the deletes that lack their tombstones,
 // and unreachable.go says when a topic without a difference may still have left rows in a consumer.
 //

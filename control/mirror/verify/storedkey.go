@@ -74,7 +74,7 @@ func (s *shaper) formOf(t *table, key *message.Key) keyForm {
 }
 
 // mayProtect reports whether a key may show a value that column rules hide by now.
-func (c *inspection) mayProtect(t *table, m *entry, key *message.Key) bool {
+func (c *topicReader) mayProtect(t *table, m *entry, key *message.Key) bool {
 	underCurrentRules := c.session.hasCurrentSettings(m) && len(c.session.destination.Columns) == 0
 	if !t.hides || underCurrentRules {
 		return false

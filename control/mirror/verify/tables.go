@@ -88,7 +88,7 @@ func (s *shaper) applyRules(ctx context.Context, t *table) (err error) {
 		return errNoKey
 	case !t.keyless && len(t.layout.Key) == 0:
 		return errcode.VerifyNotComparable.New("the message key does not identify a row; fix: set key: primary_key and key_rule: unique, then take a snapshot")
-	case len(t.layout.Skipped) > 0:
+	case len(t.layout.Skipped) > 0 && !s.opts.Rehearse:
 		return errcode.VerifyNotComparable.Errorf("a filter drops the table's %ss; fix: remove them from skip, or leave the table out of the mirror's tables or of verify --tables", t.layout.Skipped[0])
 	case s.opts.Repair && t.layout.SkipsSnapshots:
 		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip")

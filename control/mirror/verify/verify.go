@@ -40,6 +40,9 @@ type Options struct {
 	Repair      bool
 	DeleteExtra bool
 
+	Rehearse bool // the topics are another tool's; see [Rehearse]
+	Limit    int  // for a rehearsal: the most rows to compare in each table; 0 means all
+
 	Drift    *state.DriftLog // required; the Verifier only reads it
 	Progress func(Progress)  // called often; required
 
