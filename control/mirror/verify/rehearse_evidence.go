@@ -175,7 +175,8 @@ func (e *evidence) changedColumns(p *pair) (n int) {
 }
 
 func (e *evidence) add(p *pair) {
-	theirs, ours, at := p.theirs, p.ours, p.theirs.time
+	theirs, ours := p.theirs, p.ours
+	at := theirs.time
 	switch {
 	case ours == nil && p.filtered:
 		e.note(Mismatch{Kind: kindFiltered, Setting: "filters"}, at) // the sink would not show its key
@@ -219,8 +220,9 @@ func (e *evidence) conclude(caughtUp, keepsOldRows bool) *Rehearsal {
 	}
 	isOutbox := e.session.outboxOf(t.Name) != nil // it has events even if it has no rows
 	unverifiable := r.Compared == 0 && e.hasRows
+	publishesNothing := t.Refused() && !e.hasRows && !isOutbox
 	switch {
-	case t.Err != nil && (e.hasRows || isOutbox || !t.Refused()):
+	case t.Err != nil && !publishesNothing:
 		r.Reason = errcode.Line(t.Err)
 	case unverifiable && e.noTopic:
 		r.Reason = "its topic does not exist"
@@ -276,7 +278,8 @@ func (e *evidence) classify(r *Rehearsal, g *mismatchGroup, caughtUp bool) {
 		if m.Rows < equal.Rows || isInteger {
 			break
 		}
-		if caughtUp || c.Masked && equal.Rows == 0 {
+		neverMasked := c.Masked && equal.Rows == 0
+		if caughtUp || neverMasked {
 			m.Kind = kindValue
 			break
 		}

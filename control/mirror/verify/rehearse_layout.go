@@ -30,7 +30,8 @@ func (e *evidence) compareLayouts(ctx context.Context) (err error) {
 	if e.newest == nil {
 		return nil
 	}
-	theirs, ours, f := e.newest.theirs, e.newest.ours, e.session.format
+	theirs, ours := e.newest.theirs, e.newest.ours
+	f := e.session.format
 	// Only their schemas differ, so this shows no value that the sink would hide.
 	if theirs.keyText == ours.keyText && string(theirs.key) != string(ours.key) {
 		e.noteLayout(kindKey, "", string(theirs.key), string(ours.key), keySettings)
@@ -69,7 +70,9 @@ func (e *evidence) noteLayout(kind, column, theirs, ours, setting string) {
 // compareAvro compares the types in the schemas, and returns the old tool's value as JSON.
 // Values may get a new version, but a key with another schema gets another ID, and so other bytes.
 func (e *evidence) compareAvro(ctx context.Context) ([]byte, error) {
-	f, topic, record := e.session.format, e.table.result.Topic, e.newest.theirs.record
+	f := e.session.format
+	topic := e.table.result.Topic
+	record := e.newest.theirs.record
 	to, err := f.shaped.Preview(ctx, &event.Event{Table: e.table.definition}, nil)
 	if err != nil {
 		return nil, err

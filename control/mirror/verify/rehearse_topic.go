@@ -140,7 +140,9 @@ func (c *rehearsedTopic) sortMessages(ctx context.Context, sorted *extsort.Sorte
 		}
 		e := m.entry
 		e.key = tableKey(&e)
-		e.label, e.image, e.stored = m.record.Key, m.record.Value, m.record.SchemaVersion
+		e.label = m.record.Key
+		e.image = m.record.Value
+		e.stored = m.record.SchemaVersion
 		if limit == 0 {
 			return tempFileError(sorted.Add(e.append(nil)))
 		}

@@ -97,10 +97,12 @@ func isDocumented(f *message.Format, c *event.Column, theirField, ourField *mess
 	case event.ClassUint:
 		return strings.HasPrefix(theirs, "-")
 	case event.ClassEnum:
-		return theirField.IsNull() && ours == "" || strings.ReplaceAll(theirs, `\\,`, ",") == ours
+		isInvalid := theirField.IsNull() && ours == ""
+		return isInvalid || strings.ReplaceAll(theirs, `\\,`, ",") == ours
 	case event.ClassDate, event.ClassDatetime, event.ClassTimestamp:
-		isPartial := strings.HasPrefix(theirs, "0000-00-00") && strings.Contains(ours, "-00")
-		return f.Connect && theirField.IsNull() || maxwell && isPartial
+		isPartial := maxwell && strings.HasPrefix(theirs, "0000-00-00") && strings.Contains(ours, "-00")
+		mayBeYearZero := f.Connect && theirField.IsNull()
+		return mayBeYearZero || isPartial
 	case event.ClassTime:
 		hours, _, _ := strings.Cut(ours, ":")
 		n, _ := strconv.Atoi(hours)
