@@ -26,6 +26,9 @@ func TestPublishedColumnsAreStoredOnlyIfUsed(t *testing.T) {
 			t.Errorf("a file without the keys stores %s: %s", field, plain)
 		}
 	}
+	if text := stored(`columns: [{table: a.b, rename: {c: d}}]`); strings.Contains(text, "compatible") {
+		t.Errorf("a sink without compatibility would keep its keys' names: %s", text)
+	}
 	used := stored(compatible + `columns: [{table: a.b, rename: {c: d}, compute: {e: "1"}}]`)
 	for _, part := range []string{`"rename":{"c":"d"},"compute":{"e":"1"},"compatible":true`, `"Rename":{"c":"d"},"Compute":{"e":"1"}`} {
 		if !strings.Contains(used, part) {

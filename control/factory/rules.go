@@ -23,7 +23,7 @@ func rules(d *config.Destination, s *config.Sink) (out transform.Rules) {
 			IfExists: c.IfExists, NoInherit: isFalse(c.Inherit), ClearKey: c.ClearKey, TruncateUTF16: c.TruncateUTF16}
 		rule.Rename = c.Rename
 		rule.Compute = c.Compute
-		rule.Compatible = rule.Reshapes() && s.Compatibility != ""
+		rule.Compatible = rule.Reshapes() && s.Compatibility != config.CompatibleNone
 		if len(c.Mask) > 0 {
 			rule.MaskLength = *c.MaskLength
 		}
