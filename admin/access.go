@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -24,11 +23,10 @@ type Access struct {
 	Pprof bool
 }
 
-var errUnauthorized = errcode.AdminUnauthorized.New("the admin token is missing or wrong; " +
-	"fix: send the header Authorization: Bearer TOKEN, or set BINLOGMQ_ADMIN_TOKEN for a command")
+var errUnauthorized = errcode.AdminUnauthorized.New("the admin token is missing or wrong")
 
-var errTokenRequired = errcode.AdminTokenRequired.Errorf("%w: this listener has no token, so it serves only probes and metrics; "+
-	"fix: set admin.token_file, and restart; with file state, this is enough: binlogmq reload", errForbidden)
+var errTokenRequired = errcode.AdminTokenRequired.Errorf("%w: this listener has no token, so it serves only probes and metrics", errForbidden).
+	WithFix("set admin.token_file, and restart; with file state, this is enough: binlogmq reload")
 
 // router applies the access rules. A route is protected unless it is added with
 // handleOpen.
@@ -106,7 +104,7 @@ func (r *router) authorize(q *http.Request) error {
 	if isForwarded(q) {
 		server += " of node " + r.peers.report().Node
 	}
-	return errcode.AdminReadOnly.Errorf("%w: %s is read-only; fix: remove admin.read_only, and restart", errForbidden, server)
+	return errcode.AdminReadOnly.Errorf("%w: %s is read-only", errForbidden, server)
 }
 
 // authenticate needs no defense against other sites' pages, because a browser never adds the token by itself.
@@ -124,7 +122,7 @@ func (r *router) authenticate(access Access, q *http.Request) error {
 	token, err := access.Token(q.Context())
 	if err != nil {
 		r.log.Error("cannot read the admin token", "error", err)
-		return errors.New("the server cannot read its token; fix: see its log")
+		return errcode.New("the server cannot read its token").WithFix("see its log")
 	}
 	// Comparing hashes also hides the token's length.
 	want, got := sha256.Sum256([]byte(strings.TrimSpace(token))), sha256.Sum256([]byte(given))

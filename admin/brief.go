@@ -105,7 +105,7 @@ func (r RecoverResult) brief() RecoverResult {
 // briefEvents cuts each error down to its problem, in place.
 func briefEvents(events []event) []event {
 	for i := range events {
-		events[i].Error, _ = errcode.Split(omitRowKeys(events[i].Error))
+		events[i].Error = errcode.Parse(omitRowKeys(events[i].Error)).Summary()
 	}
 	return events
 }

@@ -71,7 +71,8 @@ func (p peers) checkRecipient(q *http.Request) error {
 			return nil
 		}
 	}
-	return errcode.ClusterNodeUnreachable.New("another process answers at the node's address; fix: unless it has just restarted, give each node its own admin.advertise")
+	return errcode.ClusterNodeUnreachable.New("another process answers at the node's address").
+		WithFix("unless it has just restarted, give each node its own admin.advertise")
 }
 
 // findOwner returns the other node that must answer a request about a destination.

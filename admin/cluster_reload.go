@@ -50,7 +50,7 @@ func (p peers) reload(q *http.Request, c Controller, request ReloadRequest) (Rel
 	after, _ := p.client.View()
 	for _, node := range after.Nodes {
 		if _, asked := view.Node(node.Session); !asked && !node.Self {
-			replies = append(replies, &reply[ReloadResult]{node: node, err: fmt.Errorf("%w: it joined during the reload; fix: reload again", ErrConflict)})
+			replies = append(replies, &reply[ReloadResult]{node: node, err: errcode.Errorf("%w: it joined during the reload", ErrConflict).WithFix("reload again")})
 		}
 	}
 	var asked []int64
@@ -79,7 +79,7 @@ func requireAgreement(replies []*reply[ReloadResult]) error {
 	var lines []string
 	for _, text := range slices.Sorted(maps.Keys(byError)) {
 		code := errcode.Parse(text).Code
-		lines = append(lines, code.Prefix(fmt.Sprintf("on %q: %s", byError[text], strings.TrimPrefix(text, code.Tag()+" "))))
+		lines = append(lines, code.Prefix(fmt.Sprintf("on %q: %s", byError[text], text)))
 	}
 	if len(lines) > 0 {
 		return fmt.Errorf("%w, so nothing was changed on any node:\n%s", ErrOrder, strings.Join(lines, "\n"))
@@ -91,8 +91,7 @@ func requireAgreement(replies []*reply[ReloadResult]) error {
 		lines = append(lines, fmt.Sprintf("%q", names))
 	}
 	slices.Sort(lines)
-	return errcode.ClusterSettingsDiffer.Errorf("%w, so nothing was changed: the destinations' settings differ between the nodes %s; "+
-		"fix: wait until all have the same file, and reload again", ErrOrder, strings.Join(lines, " and "))
+	return errcode.ClusterSettingsDiffer.Errorf("%w, so nothing was changed: the destinations' settings differ between the nodes %s", ErrOrder, strings.Join(lines, " and "))
 }
 
 func mergeReloads(replies []*reply[ReloadResult], view cluster.View) ReloadResult {

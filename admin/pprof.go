@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -25,7 +26,7 @@ func pprofHandlers(r *router) {
 	r.mux.HandleFunc(pprofPath+"{name...}", func(w http.ResponseWriter, q *http.Request) {
 		err := r.authorize(q)
 		if !r.access().Pprof {
-			err = fmt.Errorf("profiles: %w; fix: set admin.pprof", ErrUnknown)
+			err = errcode.Errorf("profiles: %w", ErrUnknown).WithFix("set admin.pprof")
 		}
 		if err == nil {
 			err = writeProfile(w, q)
@@ -55,7 +56,7 @@ func writeProfile(w http.ResponseWriter, q *http.Request) error {
 	case profile == nil:
 		return fmt.Errorf("profile %q: %w", name, ErrUnknown)
 	case query.Has("seconds"):
-		return fmt.Errorf("%w: seconds applies only to profile and trace; fix: compare two profiles with go tool pprof -base", ErrOrder)
+		return errcode.Errorf("%w: seconds applies only to profile and trace", ErrOrder).WithFix("compare two profiles with go tool pprof -base")
 	case query.Get("gc") == "1":
 		runtime.GC()
 	}

@@ -1,9 +1,10 @@
 package admin
 
 import (
-	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // RecoverRequest selects stops, and optionally a choice to apply to them.
@@ -108,7 +109,7 @@ func recoverHandlers(r *router, c Controller) {
 	r.HandleFunc("GET "+path, func(w http.ResponseWriter, q *http.Request) {
 		query := q.URL.Query()
 		if query.Has("choice") {
-			refuse(w, fmt.Errorf("%w: GET only lists the choices; fix: send the choice in the body of a POST", ErrOrder))
+			refuse(w, errcode.Errorf("%w: GET only lists the choices", ErrOrder).WithFix("send the choice in the body of a POST"))
 			return
 		}
 		liftDeadline(w)

@@ -117,7 +117,7 @@ func listen(o Options) (net.Listener, error) {
 	}
 	l, err := net.Listen("tcp", o.Address)
 	if err != nil {
-		return nil, errcode.EngineListen.Errorf("admin: %w; fix: set admin.listen to a free address", err)
+		return nil, errcode.EngineListen.Errorf("admin: %w", err).WithFix("set admin.listen to a free address")
 	}
 	if o.TLS != nil {
 		l = tls.NewListener(l, o.TLS)

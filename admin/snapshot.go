@@ -13,6 +13,8 @@ import (
 	"mime"
 	"net/http"
 	"slices"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Snapshot is the state of a destination's snapshots.
@@ -143,7 +145,7 @@ func snapshotHandlers(mux *router, report func() Report, s Snapshots, log *slog.
 		case i < 0:
 			refuse(w, fmt.Errorf("destination %q: %w", name, ErrUnknown))
 		case r.Destinations[i].Snapshot == nil:
-			refuse(w, fmt.Errorf("destination %s: %w; fix: send the request to its owner (%s)", name, ErrElsewhere, cmp.Or(r.Destinations[i].OwnerNode, "none yet")))
+			refuse(w, errcode.Errorf("destination %s: %w", name, ErrElsewhere).WithFixf("send the request to its owner (%s)", cmp.Or(r.Destinations[i].OwnerNode, "none yet")))
 		default:
 			answer(w, http.StatusOK, r.Destinations[i].Snapshot)
 		}

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"net/http"
 	"net/url"
@@ -78,10 +77,10 @@ func parseTableQuery(values url.Values, maxLimit int) (q tableQuery, err error) 
 	q = tableQuery{words: strings.Fields(strings.ToLower(values.Get("search"))), state: values.Get("state"), sort: values.Get("sort")}
 	states := []string{TableEqual, TableUnchecked, TableRepairing, TableNeedsApproval, TableCannotConverge, TableKept}
 	if q.state != "" && !slices.Contains(states, q.state) {
-		return q, fmt.Errorf("%w: unknown state %q; fix: use one of: %s", ErrOrder, q.state, strings.Join(states, ", "))
+		return q, errcode.Errorf("%w: unknown state %q", ErrOrder, q.state).WithFixf("use one of: %s", strings.Join(states, ", "))
 	}
 	if q.sort != "" && q.sort != "name" && q.sort != "rate" {
-		return q, fmt.Errorf("%w: unknown sort %q; fix: use name or rate", ErrOrder, q.sort)
+		return q, errcode.Errorf("%w: unknown sort %q", ErrOrder, q.sort).WithFix("use name or rate")
 	}
 	if q.offset, err = queryNumber(values, "offset", 0, math.MaxInt32); err != nil {
 		return q, err
@@ -97,7 +96,7 @@ func queryNumber(values url.Values, name string, fallback, most int) (int, error
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 || n > most {
-		return 0, fmt.Errorf("%w: %s is %q; fix: use a number from 0 to %d", ErrOrder, name, text, most)
+		return 0, errcode.Errorf("%w: %s is %q", ErrOrder, name, text).WithFixf("use a number from 0 to %d", most)
 	}
 	return n, nil
 }

@@ -602,7 +602,7 @@ func (refusal) Permanent() bool { return true }
 func TestPermanentSinkErrorI3(t *testing.T) {
 	b := testBridge(t, nil)
 	var stop *encode.StopError
-	if err := b.o.final(fmt.Errorf("publish: %w", refusal{})); !errors.As(err, &stop) || !errors.As(err, &refusal{}) || stop.Remedy == "" {
+	if err := b.o.final(fmt.Errorf("publish: %w", refusal{})); !errors.As(err, &stop) || !errors.As(err, &refusal{}) || stop.Fix == "" {
 		t.Errorf("marked: %v", err)
 	}
 	for _, err := range []error{errors.New("link lost"), sink.ErrReset, context.DeadlineExceeded, &server.DestinationError{Err: errors.New("no link")}, nil} {

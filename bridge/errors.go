@@ -76,14 +76,14 @@ func (o *Options) final(err error) error {
 	}
 	var p permanent
 	if errors.As(err, &p) && p.Permanent() {
-		return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Remedy: sinkRemedy(err)}
+		return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Fix: sinkRemedy(err)}
 	}
 	if errors.Is(err, server.ErrFenced) { // I8
-		return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Remedy: "another process owns the destination; stop one of the two"}
+		return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Fix: "another process owns the destination; stop one of the two"}
 	}
 	for _, e := range []error{server.ErrStopped, server.ErrNotSubscribed, server.ErrUnknownDestination} {
 		if errors.Is(err, e) {
-			return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Remedy: "subscribe and run the sink again"}
+			return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Fix: "subscribe and run the sink again"}
 		}
 	}
 	return nil

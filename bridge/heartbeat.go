@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink"
@@ -85,7 +86,7 @@ func (h *heartbeater) send(ctx context.Context) error {
 	var hasChanges bool
 	b.saved.read(func(st *State) { _, hasChanges = st.Partitions[h.writer.Topic()] })
 	if hasChanges {
-		return errors.New("the sink publishes changes to this topic; fix: choose another heartbeat.topic")
+		return errcode.New("the sink publishes changes to this topic").WithFix("choose another heartbeat.topic")
 	}
 	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 	defer cancel()

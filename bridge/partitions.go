@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
@@ -113,7 +114,7 @@ func (b *Bridge) warnOfUnused(unused UnusedPartitions) {
 	problem, fix := unused.Describe()
 	if problem == "" {
 		b.warnings.set(subject, "")
-	} else if b.warnings.set(subject, problem+"; fix: "+fix) {
+	} else if b.warnings.set(subject, errcode.Join(problem, fix)) {
 		b.o.Logger.Warn("added partitions are unused", "problem", problem, "hint", fix)
 	}
 }

@@ -83,7 +83,7 @@ func (c *schemaCache) cached(ctx context.Context, topic, definition string, regi
 	defer stuck.Wait(ctx).End() // for the registry or the broker
 	id, err := register()
 	if errors.Is(err, sink.ErrSchemaRejected) {
-		err = &encode.StopError{Code: string(errcode.SinkSchemaRejected), Err: err}
+		err = &encode.StopError{Code: errcode.SinkSchemaRejected, Err: err}
 	}
 	if err != nil {
 		return 0, err

@@ -1,6 +1,9 @@
 package codec
 
-import "github.com/binlogmq/binlogmq/event"
+import (
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
 
 // Flattener is a codec whose values can be bare rows, which cannot always
 // express a delete. If its AppendRow appends nothing, the value is null.
@@ -59,13 +62,12 @@ type Schema struct {
 
 // OptionError reports an option that does not suit a table.
 type OptionError struct {
-	Option  string // the configuration key within the sink
-	Problem string
-	Fix     string
+	errcode.Message
+	Option string // the configuration key within the sink
 }
 
 // Error returns the option, the problem and the fix.
-func (e *OptionError) Error() string { return e.Option + ": " + e.Problem + "; fix: " + e.Fix }
+func (e *OptionError) Error() string { return e.Option + ": " + e.Message.Error() }
 
 // Revised is a codec whose messages have changed since an earlier release, under
 // the same options. Its keys and the number of its messages have not.

@@ -99,7 +99,7 @@ func (r *report) applyURL(source, key, text string, s *Source, useDatabase func(
 	s.Address = append(s.Address, u.Addresses...)
 	s.User, s.Password = cmp.Or(s.User, u.User), cmp.Or(s.Password, Secret(u.Password))
 	if u.User != "" && u.User != s.User || u.Password != "" && Secret(u.Password) != s.Password {
-		r.invalid(key, "the URL conflicts with user or password; fix: set each in one place")
+		r.invalid(key, "the URL conflicts with user or password").withFix("set each in one place")
 	}
 	if u.TLS != nil {
 		tls := TLS{CA: u.CA, Cert: u.Cert, Key: u.Key, InsecureSkipVerify: u.SkipVerify}
@@ -108,7 +108,7 @@ func (r *report) applyURL(source, key, text string, s *Source, useDatabase func(
 		}
 		agree := *u.TLS == (s.TLS != nil) && (s.TLS == nil || *s.TLS == tls)
 		if !agree && (s.TLS != nil || s.DisableTLS) {
-			r.invalid(key, "the URL conflicts with tls; fix: configure TLS in one place")
+			r.invalid(key, "the URL conflicts with tls").withFix("configure TLS in one place")
 		} else if *u.TLS {
 			s.TLS = &tls
 		} else {

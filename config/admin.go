@@ -44,15 +44,15 @@ func (r *report) checkAdmin(c *Config) {
 	}
 	r.checkSecret("admin.token", a.Token, a.TokenFile)
 	token := strings.TrimSpace(a.Token.Reveal())
-	r.require(token != "" || a.Token == "", "admin.token", "is blank; fix: set a token, or remove the key")
+	r.require(token != "" || a.Token == "", "admin.token", "is blank").withFix("set a token, or remove the key")
 	r.require(!strings.ContainsFunc(token, func(c rune) bool { return c < ' ' || c > '~' }), "admin.token",
-		"must be printable ASCII; fix: generate one with: openssl rand -hex 32")
+		"must be printable ASCII").withFix("generate one with: openssl rand -hex 32")
 	r.require(a.TLS == nil || a.TLS.Cert != "" && a.TLS.Key != "", "admin.tls", "cert and key are required")
 	// With file state, commands have the socket. With admin.advertise, checkAdvertise asks for the token.
 	onlyListener := c.Meta.Shared() && a.Listen != "" && a.Advertise == ""
 	if onlyListener && !a.HasToken() && !a.ReadOnly {
-		r.refuse("admin.listen", "has no token, so no command could reach a process with shared state; "+
-			"fix: set admin.token_file, or admin.read_only: true to serve only probes and metrics")
+		r.refuse("admin.listen", "has no token, so no command could reach a process with shared state").
+			withFix("set admin.token_file, or admin.read_only: true to serve only probes and metrics")
 	}
 }
 
@@ -78,7 +78,7 @@ func (r *report) checkAdvertise(c *Config) {
 	if ip := net.ParseIP(host); ip != nil {
 		reachable = !ip.IsUnspecified()
 	}
-	r.require(reachable, key, "other nodes cannot connect to %s; fix: use this node's host name or IP address", show(host))
+	r.require(reachable, key, "other nodes cannot connect to %s", show(host)).withFix("use this node's host name or IP address")
 	r.require(a.Listen != "", key, "requires admin.listen")
 	r.require(a.HasToken(), key, "requires admin.token or admin.token_file, with the same token on all nodes")
 	r.require(c.Meta.Shared(), key, "requires meta.mysql or meta.zookeeper")

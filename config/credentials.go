@@ -74,7 +74,7 @@ func countSet(conditions ...bool) (n int) {
 
 // checkSecret rejects a secret that is set both under key and in key_file.
 func (r *report) checkSecret(key string, value Secret, file string) {
-	r.require(value == "" || file == "", key+"_file", "the secret is also set inline; fix: remove one of the two")
+	r.require(value == "" || file == "", key+"_file", "the secret is also set inline").withFix("remove one of the two")
 }
 
 // checkMySQLLogin checks the keys that a source and meta.mysql have in common.
@@ -84,13 +84,13 @@ func (r *report) checkMySQLLogin(key string, s *Source) {
 	r.checkSecret(key+".password", s.Password, s.PasswordFile)
 	r.checkTLS(key+".tls", s.TLS)
 	if s.AWSIAM != nil {
-		r.require(s.Password == "" && s.PasswordFile == "", key+".aws_iam", "replaces the password; fix: remove password and password_file")
+		r.require(s.Password == "" && s.PasswordFile == "", key+".aws_iam", "replaces the password").withFix("remove password and password_file")
 		r.checkAWSIAM(key+".aws_iam", s.AWSIAM, s.TLS)
 	}
 }
 
 func (r *report) checkAWSIAM(key string, a *AWSIAM, t *TLS) {
-	r.require(t != nil, key, "requires an encrypted connection; fix: set tls")
+	r.require(t != nil, key, "requires an encrypted connection").withFix("set tls")
 	r.require(a.RoleARN == "" || strings.HasPrefix(a.RoleARN, "arn:"), key+".role_arn", "expected arn:aws:iam::ACCOUNT:role/NAME")
 }
 
@@ -103,7 +103,8 @@ func (r *report) checkSASL(key string, s *SASL, t *TLS) {
 		return
 	}
 	r.require(s.tokenSources() == 1, key, "oauthbearer requires exactly one of oauth, aws_iam and token_file")
-	r.require(s.User == "" && s.Password == "" && s.PasswordFile == "", key, "oauthbearer takes no user or password; fix: use oauth.client_id and oauth.client_secret")
+	r.require(s.User == "" && s.Password == "" && s.PasswordFile == "", key, "oauthbearer takes no user or password").
+		withFix("use oauth.client_id and oauth.client_secret")
 	if s.AWSIAM != nil {
 		r.checkAWSIAM(key+".aws_iam", s.AWSIAM, t)
 	}
@@ -116,7 +117,7 @@ func (r *report) checkPulsarLogin(key string, p *Pulsar) {
 	r.checkSecret(key+".token", p.Token, p.TokenFile)
 	r.require(!strings.ContainsFunc(p.Token.Reveal(), unicode.IsSpace), key+".token", "contains whitespace")
 	if p.OAuth != nil {
-		r.require(p.Token == "" && p.TokenFile == "", key+".oauth", "replaces the token; fix: remove token and token_file")
+		r.require(p.Token == "" && p.TokenFile == "", key+".oauth", "replaces the token").withFix("remove token and token_file")
 		r.require(len(p.OAuth.Extensions) == 0, key+".oauth.extensions", "applies only to Kafka")
 		r.checkOAuth(key+".oauth", p.OAuth)
 	}
@@ -134,7 +135,7 @@ func (r *report) checkOAuth(key string, o *OAuth) {
 	if hasSecret := o.ClientSecret != "" || o.ClientSecretFile != ""; o.CredentialsFile == "" {
 		r.require(o.ClientID != "" && hasSecret, key, "client_id and one of client_secret and client_secret_file are required, or credentials_file")
 	} else {
-		r.require(o.ClientID == "" && !hasSecret, key+".credentials_file", "replaces client_id and the client secret; fix: remove them")
+		r.require(o.ClientID == "" && !hasSecret, key+".credentials_file", "replaces client_id and the client secret").withFix("remove them")
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Extensions)) {
 		r.require(name != "auth" && saslExtension.MatchString(name+"="+o.Extensions[name]), childKey(key+".extensions", name),
@@ -162,8 +163,8 @@ func (r *report) readHashSecrets(key string, rules []ColumnRule) {
 			c.HashSecret, c.HashSecretFile = Secret(secret), ""
 			continue
 		}
-		code := errcode.ConfigSecretFile
-		p := problem{code: code, line: r.line(key + "_file"), key: key + "_file", text: strings.TrimPrefix(err.Error(), code.Tag()+" ")}
+		m := errcode.Describe(err)
+		p := problem{code: errcode.ConfigSecretFile, line: r.line(key + "_file"), key: key + "_file", text: m.Problem, fix: m.Fix}
 		if r.optionalSecrets {
 			r.missingSecrets = append(r.missingSecrets, p)
 		} else {

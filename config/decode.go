@@ -38,7 +38,7 @@ func (d *decoder) spend(n *yaml.Node, cost int) bool {
 	}
 	if d.budget -= cost; d.budget < 0 {
 		d.problems = []problem{{code: errcode.ConfigTooLarge, line: n.Line,
-			text: "aliases expand to too many values; fix: remove circular references and use fewer nested aliases"}}
+			text: "aliases expand to too many values", fix: "remove circular references and use fewer nested aliases"}}
 	}
 	return d.budget >= 0
 }
@@ -48,7 +48,7 @@ func (d *decoder) countListed(list *yaml.Node) bool {
 	if d.listed += len(list.Content); d.listed > maxListed {
 		d.budget = -1
 		d.problems = []problem{{code: errcode.ConfigTooLarge, line: list.Line,
-			text: fmt.Sprintf("more than %d destinations, sinks and rules; fix: use table patterns, or split the file between deployments", maxListed)}}
+			text: fmt.Sprintf("more than %d destinations, sinks and rules", maxListed), fix: "use table patterns, or split the file between deployments"}}
 	}
 	return d.budget >= 0
 }
@@ -124,7 +124,7 @@ func (d *decoder) decodeSection(n *yaml.Node, v reflect.Value, key string) {
 		child := childKey(key, e.name)
 		if first := d.lines[child]; first != 0 {
 			d.lines[child] = e.line
-			d.invalid(child, "duplicate key, also on line %d; fix: remove one", first)
+			d.invalid(child, "duplicate key, also on line %d", first).withFix("remove one")
 			continue
 		}
 		d.lines[child] = e.line
@@ -187,7 +187,7 @@ func (d *decoder) decodeList(n *yaml.Node, v reflect.Value, key string) {
 		d.spend(n, strings.Count(text, ","))
 		v.Set(reflect.ValueOf(items))
 	default:
-		d.unreadable(key, `expected a list; fix: start each entry with "- "`)
+		d.unreadable(key, `expected a list`).withFix(`start each entry with "- "`)
 	}
 }
 

@@ -38,7 +38,7 @@ func (d *decoder) readDocument(data []byte, text string) *yaml.Node {
 	documents := yaml.NewDecoder(bytes.NewReader(data))
 	var first yaml.Node
 	if err := documents.Decode(&first); errors.Is(err, io.EOF) {
-		d.invalid("", "the file is empty; fix: add destinations, or create a file with: binlogmq init")
+		d.invalid("", "the file is empty").withFix("add destinations, or create a file with: binlogmq init")
 		return nil
 	} else if err != nil {
 		d.record(syntaxProblem(err, lines))
@@ -72,7 +72,7 @@ func (d *decoder) refuseStraySeparator(lines []string, start int) {
 		line := start + 1 + strings.Count(text[:at[0]], "\n")
 		keepsEncryption := !strings.Contains(strings.ToLower(text[at[0]:]), "tls") // otherwise a check could send a password in clear text
 		d.record(problem{code: errcode.ConfigSyntax, line: line, refusal: keepsEncryption,
-			text: "--- ends the YAML document inside a section, so the settings after it would be ignored; fix: remove that line, or those settings"})
+			text: "--- ends the YAML document inside a section, so the settings after it would be ignored", fix: "remove that line, or those settings"})
 	}
 }
 
@@ -117,7 +117,7 @@ func syntaxProblem(err error, lines []string) problem {
 			}
 		}
 	}
-	return problem{code: errcode.ConfigSyntax, line: line, text: "not valid YAML: " + cause + "; fix: " + fix}
+	return problem{code: errcode.ConfigSyntax, line: line, text: "not valid YAML: " + cause, fix: fix}
 }
 
 // firstLineWith returns the first line after which the parser fails with err. The error

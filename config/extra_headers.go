@@ -17,10 +17,10 @@ func (r *report) checkExtraHeaders(key string, s *Sink) {
 		case err != nil:
 			r.invalid(entry, "%v", err)
 		case r.blank[entry]:
-			r.invalid(entry, `has no value; fix: write "name: value", or "" for an empty header`)
+			r.invalid(entry, `has no value`).withFix(`write "name: value", or "" for an empty header`)
 		case taken[name] != "":
 			// Kafka would keep both values and Pulsar only one, so neither may win.
-			r.invalid(entry, "%s already sets this header; fix: choose another name", taken[name])
+			r.invalid(entry, "%s already sets this header", taken[name]).withFix("choose another name")
 		}
 	}
 	if err := headername.CheckExtraSize(s.ExtraHeaders); err != nil {
@@ -28,7 +28,7 @@ func (r *report) checkExtraHeaders(key string, s *Sink) {
 	}
 	size := Bytes(headername.ExtraBytes(s.ExtraHeaders))
 	r.require(s.MaxMessage <= 0 || size <= s.MaxMessage/4, key,
-		"names and values have %d bytes, over a quarter of max_message_bytes; fix: shorten them, or raise that limit", size)
+		"names and values have %d bytes, over a quarter of max_message_bytes", size).withFix("shorten them, or raise that limit")
 }
 
 // headersFromRows returns the key of the setting that adds each header whose value comes from a row.

@@ -217,14 +217,15 @@ func (r *report) checkFormat(key string, s *Sink) {
 	if s.Codec == "flat" {
 		f := &s.Flat
 		r.require(f.Deletes == "flag" || *s.Tombstones == (f.Deletes == "tombstone"), key+".tombstones",
-			"contradicts flat.deletes: %s; fix: remove the key, or change flat.deletes", f.Deletes)
-		r.require(!f.Postgres || s.TimeZone == "UTC", key+".time_zone", "contradicts flat.postgres, which writes UTC; fix: remove the key")
+			"contradicts flat.deletes: %s", f.Deletes).withFix("remove the key, or change flat.deletes")
+		r.require(!f.Postgres || s.TimeZone == "UTC", key+".time_zone", "contradicts flat.postgres, which writes UTC").withFix("remove the key")
 		for i, route := range s.Routes {
 			bare := pgname.Bare(route.KeyField)
-			r.require(!f.Postgres || strings.EqualFold(bare, route.KeyField), indexKey(key+".routes", i)+".key_field", "flat.postgres cannot use this name; fix: use %s", bare)
+			r.require(!f.Postgres || strings.EqualFold(bare, route.KeyField), indexKey(key+".routes", i)+".key_field", "flat.postgres cannot use this name").
+				withFixf("use %s", bare)
 		}
 		for i, name := range f.Metadata {
-			r.require(!slices.Contains(f.Metadata[:i], name), key+".flat.metadata", "%s is named twice; fix: remove one", show(name))
+			r.require(!slices.Contains(f.Metadata[:i], name), key+".flat.metadata", "%s is named twice", show(name)).withFix("remove one")
 		}
 	}
 	if u := s.Debezium.Unwrap; u != nil {
@@ -235,11 +236,11 @@ func (r *report) checkFormat(key string, s *Sink) {
 		r.require(err == nil, key+".debezium.unwrap.add.headers", "%v", err)
 	}
 	r.require(s.Debezium.KeyConverter != "avro" || s.Codec == "avro" && s.Pulsar == nil, key+".debezium.key.converter",
-		"avro keys need codec: avro with a schema registry; fix: use json or string")
+		"avro keys need codec: avro with a schema registry").withFix("use json or string")
 	r.require(!s.Debezium.TimestampDefaults || s.AutoRepair != nil && s.AutoRepair.AfterAlter, key+".debezium.timestamp_defaults",
-		"needs auto_repair.after_alter, or a copy's older rows would keep 1970 in a new column; fix: set mirror: true, or auto_repair: {after_alter: true}")
-	r.require(s.Compatibility != CompatibleDebezium || s.followsDebezium(), key+".compatibility", "debezium needs codec: debezium or avro; fix: remove the key")
-	r.require(s.Compatibility != CompatibleMaxwell || s.Codec == "maxwell", key+".compatibility", "maxwell needs codec: maxwell; fix: remove the key")
+		"needs auto_repair.after_alter, or a copy's older rows would keep 1970 in a new column").withFix("set mirror: true, or auto_repair: {after_alter: true}")
+	r.require(s.Compatibility != CompatibleDebezium || s.followsDebezium(), key+".compatibility", "debezium needs codec: debezium or avro").withFix("remove the key")
+	r.require(s.Compatibility != CompatibleMaxwell || s.Codec == "maxwell", key+".compatibility", "maxwell needs codec: maxwell").withFix("remove the key")
 	if s.Codec == "avro" {
 		r.checkAvro(key, s)
 	}
@@ -252,29 +253,29 @@ func (r *report) checkPortableSchemas(key string, s *Sink) {
 	d := &s.Debezium
 	enabled := func(option *bool) bool { return option == nil || *option }
 	hasSchemas := s.Codec == "debezium" && d.KeyConverter == "json" && enabled(d.Schemas) && enabled(d.KeySchemas)
-	r.require(hasSchemas, key, "needs codec: debezium with schemas in JSON keys and values; fix: remove the key, or use the default converters")
-	r.require(s.Compatibility != CompatibleDebezium, key, "changes keys, so it contradicts compatibility: debezium; fix: remove one of them")
+	r.require(hasSchemas, key, "needs codec: debezium with schemas in JSON keys and values").withFix("remove the key, or use the default converters")
+	r.require(s.Compatibility != CompatibleDebezium, key, "changes keys, so it contradicts compatibility: debezium").withFix("remove one of them")
 	r.require(s.AutoRepair != nil && s.AutoRepair.AfterAlter, key,
-		"needs auto_repair.after_alter, or a copy's older rows would keep NULL in a new column; fix: set mirror: true, or auto_repair: {after_alter: true}")
+		"needs auto_repair.after_alter, or a copy's older rows would keep NULL in a new column").withFix("set mirror: true, or auto_repair: {after_alter: true}")
 }
 
 func (r *report) checkAvro(key string, s *Sink) {
 	unwrapped := s.Debezium.Unwrap != nil
-	r.require(s.Avro.Layout != "envelope" || !unwrapped, key+".avro.layout", "contradicts debezium.unwrap; fix: remove one of them")
+	r.require(s.Avro.Layout != "envelope" || !unwrapped, key+".avro.layout", "contradicts debezium.unwrap").withFix("remove one of them")
 	r.require(s.Debezium.Skipped == "" || unwrapped, key+".debezium.skipped.operations",
-		"codec avro has no truncate messages; fix: remove the key, and read TRUNCATE from ddl_topic")
+		"codec avro has no truncate messages").withFix("remove the key, and read TRUNCATE from ddl_topic")
 	if d := &s.Debezium; s.Avro.Types == "stable" {
-		const fix = "contradicts avro.types: stable; fix: remove one of them"
-		r.require(d.Decimal != "double", key+".debezium.decimal.handling.mode", fix)
-		r.require(d.Time != "connect" && d.Time != "isostring", key+".debezium.time.precision.mode", fix)
+		const conflict, fix = "contradicts avro.types: stable", "remove one of them"
+		r.require(d.Decimal != "double", key+".debezium.decimal.handling.mode", conflict).withFix(fix)
+		r.require(d.Time != "connect" && d.Time != "isostring", key+".debezium.time.precision.mode", conflict).withFix(fix)
 	}
 	switch {
 	case s.Pulsar != nil:
-		r.require(s.Avro.Registry == nil, key+".avro.registry", "Pulsar stores schemas itself; fix: remove the key")
-		r.require(s.Pulsar.Producer == "wire", key+".pulsar.producer", "codec avro requires producer: wire; fix: remove the key")
-		r.require(s.Oversize == "stop" || s.Oversize == "stub", key+".oversize", "parts of a message do not match a Pulsar schema; fix: use stop or stub")
+		r.require(s.Avro.Registry == nil, key+".avro.registry", "Pulsar stores schemas itself").withFix("remove the key")
+		r.require(s.Pulsar.Producer == "wire", key+".pulsar.producer", "codec avro requires producer: wire").withFix("remove the key")
+		r.require(s.Oversize == "stop" || s.Oversize == "stub", key+".oversize", "parts of a message do not match a Pulsar schema").withFix("use stop or stub")
 	case s.Avro.Registry == nil:
-		r.invalid(key+".codec", "avro needs a schema registry; fix: set avro.registry.url")
+		r.invalid(key+".codec", "avro needs a schema registry").withFix("set avro.registry.url")
 	default:
 		r.checkRegistry(key+".avro.registry", s.Avro.Registry)
 	}
@@ -294,7 +295,7 @@ func (r *report) checkRegistry(key string, registry *Registry) {
 	if basic {
 		r.checkUser(key+".user", registry.User)
 	}
-	r.require(countSet(basic, registry.TokenFile != "", registry.OAuth != nil) <= 1, key, "has several logins; fix: keep one of user, token_file and oauth")
+	r.require(countSet(basic, registry.TokenFile != "", registry.OAuth != nil) <= 1, key, "has several logins").withFix("keep one of user, token_file and oauth")
 	if o := registry.OAuth; o != nil {
 		r.checkOAuth(key+".oauth", o)
 		for _, name := range slices.Sorted(maps.Keys(o.Extensions)) {

@@ -57,7 +57,7 @@ func (r *report) checkMetadata(key string, s *Sink, taken map[brokerTopic]bool) 
 		key := key + "." + section + ".topic"
 		r.checkTemplate(key, topic, topicname.OfNone)
 		used := taken[brokerTopic{broker, topic}] || slices.Contains([]string{s.Topic, s.DDLTopic, s.DeadLetter}, topic)
-		r.require(!used, key, "%s is already used by this or another sink; fix: set `%s: {topic: %q}` in this sink", show(topic), section, ownTopic)
+		r.require(!used, key, "%s is already used by this or another sink", show(topic)).withFixf("set `%s: {topic: %q}` in this sink", section, ownTopic)
 		taken[brokerTopic{broker, topic}] = true
 	}
 	if h := s.Heartbeat; h != nil {

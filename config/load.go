@@ -122,7 +122,7 @@ func (d *decoder) readFile(path string) ([]byte, error) {
 		d.path, err = filepath.Abs(path)
 	}
 	if err != nil {
-		return nil, errcode.ConfigUnreadable.Errorf("cannot read the configuration: %w; fix: pass its path with --config (-c), or create one with: binlogmq init", err)
+		return nil, errcode.ConfigUnreadable.Errorf("cannot read the configuration: %w", err)
 	}
 	return data, nil
 }

@@ -20,17 +20,17 @@ func (r *report) checkCanalLogin(key string, k *Canal) {
 	case (k.User != "") != hasPassword:
 		r.invalid(key, "user and password must be set together")
 	case k.Auth != nil:
-		r.require(*k.Auth == hasPassword, key+".auth", "must be true with a user and password, and false without; fix: remove it")
+		r.require(*k.Auth == hasPassword, key+".auth", "must be true with a user and password, and false without").withFix("remove it")
 	case !hasPassword && beyondLoopback(k.Listen):
-		r.refuse(key+".listen", "other hosts could read and acknowledge all changes without a login; "+
-			`fix: set canal.user and canal.password, or accept that with "auth: false" under canal`)
+		r.refuse(key+".listen", "other hosts could read and acknowledge all changes without a login").
+			withFix(`set canal.user and canal.password, or accept that with "auth: false" under canal`)
 	}
 }
 
 func (r *report) checkZooKeeperLogin(z *MetaZooKeeper) {
 	if z.Auth == nil && !z.DisableAuth {
-		r.refuse(zooKeeperAuthKey, "without a login, every ZooKeeper client could read and change the state, which has rows of snapshots; "+
-			`fix: add "auth: {user: binlogmq, password_file: FILE}" under meta.zookeeper, or accept that with "auth: false"`)
+		r.refuse(zooKeeperAuthKey, "without a login, every ZooKeeper client could read and change the state, which has rows of snapshots").
+			withFix(`add "auth: {user: binlogmq, password_file: FILE}" under meta.zookeeper, or accept that with "auth: false"`)
 	}
 	if z.Auth == nil {
 		return

@@ -56,7 +56,7 @@ func (r *report) normalizeMetaMySQL(key string, m *MetaMySQL) {
 	s := m.login()
 	r.normalizeLogin(key, s, func(urlKey, database string) {
 		m.Database = cmp.Or(m.Database, database)
-		r.require(m.Database == database, urlKey, "the URL conflicts with database; fix: set it in one place")
+		r.require(m.Database == database, urlKey, "the URL conflicts with database").withFix("set it in one place")
 	})
 	m.URL, m.Address, m.User, m.Password, m.TLS = s.URL, s.Address, s.User, s.Password, s.TLS
 	m.DisableTLS = s.DisableTLS
@@ -67,7 +67,7 @@ func (r *report) checkMetaMySQL(key string, m *MetaMySQL) {
 	valid := utf8.RuneCountInString(m.Database) <= 64 && !strings.HasSuffix(m.Database, " ") &&
 		!strings.ContainsFunc(m.Database, func(c rune) bool { return c < ' ' || c > 0xffff })
 	r.require(valid, key+".database", "expected a database name of up to 64 characters")
-	r.require(!tablefilter.IsSystem(m.Database), key+".database", "must not be a system schema; fix: use a database such as binlogmq")
+	r.require(!tablefilter.IsSystem(m.Database), key+".database", "must not be a system schema").withFix("use a database such as binlogmq")
 	timeout := m.LeaseTimeout.Value()
 	r.require(timeout >= 2*time.Second && timeout <= 5*time.Minute, key+".lease_timeout", "must be between 2s and 5m")
 	r.require(len(m.Node) <= 255, key+".node", "must not exceed 255 bytes")

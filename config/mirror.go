@@ -66,7 +66,7 @@ func (r *report) applyMirrors(c *Config) {
 			if d.Start == StartSnapshot && !s.Mirror && r.given(key+".mirror") {
 				s.mirror.declined = true
 			}
-			r.require(s.Mirror || s.EraseWithin <= 0, key+".erase_within", "needs a mirror; fix: set mirror: true, or remove the key")
+			r.require(s.Mirror || s.EraseWithin <= 0, key+".erase_within", "needs a mirror").withFix("set mirror: true, or remove the key")
 		}
 	}
 }
@@ -94,11 +94,11 @@ func (r *report) applyMirror(key string, d *Destination, s *Sink) {
 	}
 	if p := s.Pulsar; p != nil && !p.Topics.Compact && unset("pulsar.topics.compact") {
 		p.Topics.Compact = p.AdminURL != ""
-		r.require(p.Topics.Compact, key+".mirror", "needs pulsar.admin_url to enable compaction; "+
-			"fix: set it, or set pulsar.topics.compact: false if the namespace compacts its topics")
+		r.require(p.Topics.Compact, key+".mirror", "needs pulsar.admin_url to enable compaction").
+			withFix("set it, or set pulsar.topics.compact: false if the namespace compacts its topics")
 	}
-	r.require(s.File == nil, key+".mirror", "needs kafka or pulsar, because a file cannot be compared with its tables; "+
-		"fix: remove the key, and use start: snapshot for the existing rows")
+	r.require(s.File == nil, key+".mirror", "needs kafka or pulsar, because a file cannot be compared with its tables").
+		withFix("remove the key, and use start: snapshot for the existing rows")
 }
 
 // kindsOfSink has the promise and the cost of each answer.
@@ -120,7 +120,7 @@ func (r *report) requireKind(key string, s *Sink, d *Destination) {
 	if r.lines == nil { // it was built in code
 		fix = "set the sink's Mirror, or DisableAutoRepair for false:"
 	}
-	r.refuse(key, "under start: snapshot, a sink must say whether it is a mirror or a change log; fix: %s%s", fix, kindsOfSink)
+	r.refuse(key, "under start: snapshot, a sink must say whether it is a mirror or a change log").withFixf("%s%s", fix, kindsOfSink)
 }
 
 // warnMirror reports explicit keys that defeat the purpose of a mirror.

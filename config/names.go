@@ -49,7 +49,7 @@ func (r *report) defaultName(key string, name *string, fallback string, entries 
 	case entries == 1:
 		*name = fallback
 	default:
-		r.unreadable(key, "required, because the list has several entries; "+
-			"fix: name each. If this one has run alone, it keeps its cursor with name: "+fallback)
+		r.unreadable(key, "required, because the list has several entries").
+			withFix("name each. If this one has run alone, it keeps its cursor with name: " + fallback)
 	}
 }

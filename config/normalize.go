@@ -102,7 +102,7 @@ func (r *report) normalizeEnums(key string, v reflect.Value, choices []string) {
 		if i := slices.IndexFunc(choices, func(c string) bool { return foldName(c) == foldName(v.String()) }); i >= 0 {
 			v.SetString(choices[i])
 		} else if len(choices) > 0 && strings.HasSuffix(key, "].schema") { // a destination's, which no other setting depends on
-			r.refuse(key, "%s is not valid; expected one of: %s; fix: remove the key", show(v.String()), strings.Join(choices, ", "))
+			r.refuse(key, "%s is not valid; expected one of: %s", show(v.String()), strings.Join(choices, ", ")).withFix("remove the key")
 			v.SetZero()
 		} else if len(choices) > 0 {
 			r.invalid(key, "%s is not valid; expected one of: %s", show(v.String()), strings.Join(choices, ", "))

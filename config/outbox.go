@@ -80,11 +80,11 @@ func (r *report) checkOutbox(key string, o *Outbox, headers []string) {
 	r.checkRuleTable(key, o.Table)
 	r.checkTemplate(key+".topic", o.Topic, topicname.OfTable)
 	if regex, err := topicname.Regex(o.RouteRegex); err != nil {
-		r.invalid(key+".route_regex", "%v; fix: use RE2 syntax, which has no lookaround or backreferences", err)
+		r.invalid(key+".route_regex", "%v", err).withFix("use RE2 syntax, which has no lookaround or backreferences")
 	} else if missing := topicname.MissingGroup(o.Topic, regex); missing != "" {
-		r.invalid(key+".topic", "%s refers to no group; fix: add parentheses to route_regex", missing)
+		r.invalid(key+".topic", "%s refers to no group", missing).withFix("add parentheses to route_regex")
 	}
-	r.require(o.ValueFormat != "raw" || !o.needsJSON(), key+".value_format", "raw allows neither expand_json nor envelope fields; fix: use json")
+	r.require(o.ValueFormat != "raw" || !o.needsJSON(), key+".value_format", "raw allows neither expand_json nor envelope fields").withFix("use json")
 	r.require(o.ExpandJSON || !o.KeepNulls, key+".keep_nulls", "requires expand_json: true")
 	r.require(o.MaxTopics > 0 && o.MaxTopics <= 10_000, key+".max_topics", "must be between 1 and 10000")
 	taken := map[string][]string{"header": slices.Concat([]string{"id"}, headername.Reserved, headers), "envelope": {"payload"}}
@@ -94,7 +94,7 @@ func (r *report) checkOutbox(key string, o *Outbox, headers []string) {
 		if f.Placement == "partition" {
 			r.require(len(names) == 0, key+".placement", "only one column can choose the partition")
 		} else {
-			r.require(!slices.Contains(names, f.Name), key+".name", "%s collides with another %s field; fix: choose another name", show(f.Name), f.Placement)
+			r.require(!slices.Contains(names, f.Name), key+".name", "%s collides with another %s field", show(f.Name), f.Placement).withFix("choose another name")
 		}
 		taken[f.Placement] = append(names, f.Name)
 	}

@@ -20,10 +20,16 @@ type problem struct {
 	line int
 	key  string
 	text string
+	fix  string
 
 	unreadable bool // the value is unknown, so further problems with it are noise
 	refusal    bool // see [Config.Refusals]
 }
+
+// withFix completes a problem that has just been recorded.
+func (p *problem) withFix(fix string) { p.fix = fix }
+
+func (p *problem) withFixf(format string, args ...any) { p.fix = fmt.Sprintf(format, args...) }
 
 // report collects the problems and warnings of one configuration.
 type report struct {
@@ -38,26 +44,35 @@ type report struct {
 // full reports whether further problems would be dropped.
 func (r *report) full() bool { return len(r.problems) >= maxProblems }
 
-func (r *report) record(p problem) {
-	if r.full() {
-		return
-	}
+// record returns the problem for its fix, even if it drops that problem.
+func (r *report) record(p problem) *problem {
 	redundant := slices.ContainsFunc(r.problems, func(q problem) bool {
+		q.fix = p.fix // p may not have its fix yet
 		return q == p || q.unreadable && !p.unreadable && within(p.key, q.key)
 	})
-	if !redundant {
-		r.problems = append(r.problems, p)
+	if redundant || r.full() {
+		return &p
 	}
+	r.problems = append(r.problems, p)
+	return &r.problems[len(r.problems)-1]
+}
+
+// newProblem returns the problem of an invalid value. It keeps the fix of an error among args.
+func (r *report) newProblem(key, format string, args ...any) problem {
+	m := errcode.Describe(errcode.Errorf(format, args...))
+	return problem{code: errcode.ConfigInvalid, line: r.line(key), key: key, text: m.Problem, fix: m.Fix}
 }
 
 // invalid rejects the value of key.
-func (r *report) invalid(key, format string, args ...any) {
-	r.record(problem{code: errcode.ConfigInvalid, line: r.line(key), key: key, text: fmt.Sprintf(format, args...)})
+func (r *report) invalid(key, format string, args ...any) *problem {
+	return r.record(r.newProblem(key, format, args...))
 }
 
 // refuse is like invalid, for a value whose meaning is clear enough that the rest can be checked.
-func (r *report) refuse(key, format string, args ...any) {
-	r.record(problem{code: errcode.ConfigInvalid, line: r.line(key), key: key, text: fmt.Sprintf(format, args...), refusal: true})
+func (r *report) refuse(key, format string, args ...any) *problem {
+	p := r.newProblem(key, format, args...)
+	p.refusal = true
+	return r.record(p)
 }
 
 // onlyRefusals reports whether the configuration has a clear meaning despite its problems.
@@ -66,8 +81,8 @@ func (r *report) onlyRefusals() bool {
 }
 
 // unreadable rejects the value of key and suppresses its validation.
-func (r *report) unreadable(key, text string) {
-	r.record(problem{code: errcode.ConfigInvalid, line: r.line(key), key: key, text: text, unreadable: true})
+func (r *report) unreadable(key, text string) *problem {
+	return r.record(problem{code: errcode.ConfigInvalid, line: r.line(key), key: key, text: text, unreadable: true})
 }
 
 func (r *report) warn(key, message, hint string) {
@@ -91,7 +106,7 @@ func (r *report) err() error { return errors.Join(r.errs()...) }
 func (r *report) errs() (errs []error) {
 	slices.SortStableFunc(r.problems, func(a, b problem) int { return cmp.Compare(a.line, b.line) })
 	for _, p := range r.problems {
-		errs = append(errs, p.code.New(location(r.path, p.line, p.key)+p.text))
+		errs = append(errs, p.code.New(location(r.path, p.line, p.key)+p.text).WithFix(p.fix))
 	}
 	return errs
 }

@@ -246,7 +246,7 @@ func (r *report) checkRules(key string, s *Sink) {
 		r.require(len(f.Skip) > 0 || f.Where != "" || releases, key, "skip or where is required")
 		r.require(f.Where != "" || r.lines[key+".where"] == 0, key+".where", "must not be empty")
 		r.require(f.SkipWhere != "" || r.lines[key+".skip_where"] == 0, key+".skip_where", "must not be empty")
-		r.require(f.SkipWhere == "" || len(f.Skip) > 0, key+".skip_where", "requires skip; fix: list the operations, as in skip: [delete]")
+		r.require(f.SkipWhere == "" || len(f.Skip) > 0, key+".skip_where", "requires skip").withFix("list the operations, as in skip: [delete]")
 		r.require(!f.IfExists || f.Where != "" || f.SkipWhere != "", key+".if_exists", "requires where or skip_where")
 	}
 }
@@ -274,7 +274,7 @@ func (r *report) checkColumnSelection(key string, c *ColumnSelection, transforms
 // checkRelease reports whether a rule has inherit: false.
 func (r *report) checkRelease(rule, pattern string, inherit *bool) bool {
 	releases := inherit != nil && !*inherit
-	r.require(!releases || pattern != "", rule+".inherit", "false needs a table; fix: add a name or a pattern as table")
+	r.require(!releases || pattern != "", rule+".inherit", "false needs a table").withFix("add a name or a pattern as table")
 	return releases
 }
 
@@ -292,7 +292,7 @@ func (r *report) checkColumnRule(key string, c *ColumnRule) {
 	}
 	seen := map[string]bool{}
 	for _, name := range slices.Concat(c.Exclude, c.Mask, c.Hash, truncated, c.Keep) {
-		r.require(!seen[strings.ToLower(name)], key, "column %s is named twice; fix: choose one of exclude, mask, hash, truncate and keep", show(name))
+		r.require(!seen[strings.ToLower(name)], key, "column %s is named twice", show(name)).withFix("choose one of exclude, mask, hash, truncate and keep")
 		seen[strings.ToLower(name)] = true
 	}
 }
@@ -300,7 +300,7 @@ func (r *report) checkColumnRule(key string, c *ColumnRule) {
 // checkPublished checks the entries of rename or compute.
 func (r *report) checkPublished(key string, entries map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
-		r.require(name != "" && !strings.ContainsAny(name, "*?"), key, "%s is not the name of one column; fix: write it without wildcards", show(name))
+		r.require(name != "" && !strings.ContainsAny(name, "*?"), key, "%s is not the name of one column", show(name)).withFix("write it without wildcards")
 		r.require(strings.TrimSpace(entries[name]) != "", childKey(key, name), "must not be empty")
 	}
 }
@@ -309,14 +309,15 @@ func (r *report) checkHashSecret(key string, c *ColumnRule) {
 	hasSecret := c.HashSecret != "" || c.HashSecretFile != ""
 	switch {
 	case c.HashSecret == "" && r.lines[key+".hash_secret"] != 0:
-		r.invalid(key+".hash_secret", "is empty; fix: set it to the output of: openssl rand -hex 32")
+		r.invalid(key+".hash_secret", "is empty").withFix("set it to the output of: openssl rand -hex 32")
 	case c.plain:
-		r.require(!hasSecret, key+".hash_format", "plain uses no secret; fix: remove hash_format to use the secret")
+		r.require(!hasSecret, key+".hash_format", "plain uses no secret").withFix("remove hash_format to use the secret")
 	case hasSecret || len(c.Hash) == 0:
 	case c.HashFormat == "hmac":
-		r.refuse(key+".hash", "anyone can test guesses against hashes without a secret; fix: set hash_secret or hash_secret_file, or to keep such hashes, add hash_format: plain")
+		r.refuse(key+".hash", "anyone can test guesses against hashes without a secret").
+			withFix("set hash_secret or hash_secret_file, or to keep such hashes, add hash_format: plain")
 	default:
-		r.refuse(key+".hash", "Debezium's hashes need its salt; fix: set hash_secret or hash_secret_file")
+		r.refuse(key+".hash", "Debezium's hashes need its salt").withFix("set hash_secret or hash_secret_file")
 	}
 }
 
@@ -329,13 +330,13 @@ func (r *report) checkRoute(key string, route *Route) {
 	valid := true
 	compile := func(field, text string) *regexp.Regexp {
 		regex, err := topicname.Regex(text)
-		r.require(err == nil, key+field, "%v; fix: use RE2 syntax, which has no lookaround or backreferences", err)
+		r.require(err == nil, key+field, "%v", err).withFix("use RE2 syntax, which has no lookaround or backreferences")
 		valid = valid && err == nil
 		return regex
 	}
 	checkGroups := func(field, template string, regex *regexp.Regexp) {
 		missing := topicname.MissingGroup(template, regex)
-		r.require(missing == "" || !valid, key+field, "%s refers to no group; fix: add parentheses to the route's regex", missing)
+		r.require(missing == "" || !valid, key+field, "%s refers to no group", missing).withFix("add parentheses to the route's regex")
 	}
 	regex := cmp.Or(compile(".regex", route.Regex), compile(".topic_regex", route.TopicRegex))
 	checkGroups(".topic", route.Topic, regex)
@@ -349,5 +350,5 @@ func (r *report) checkPartitionRule(key string, p *PartitionRule) {
 	r.require(p.Partition == nil || p.By == "fixed", key+".partition", "requires by: fixed")
 	r.require(p.Partition == nil || *p.Partition >= 0 && *p.Partition < 1<<20, key+".partition", "must be a partition number, starting at 0")
 	r.require(p.Partitions >= 0, key+".partitions", "must be positive")
-	r.require(p.By != "database" || p.Hash != "canal_no_database", key+".hash", "cannot partition by database; fix: use canal")
+	r.require(p.By != "database" || p.Hash != "canal_no_database", key+".hash", "cannot partition by database").withFix("use canal")
 }

@@ -25,7 +25,7 @@ var (
 // their content cannot change the structure of the file.
 func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, key string) {
 	if n.Kind != yaml.ScalarNode {
-		d.unreadable(key, "expected a single value; fix: quote text that starts with { or [")
+		d.unreadable(key, "expected a single value").withFix("quote text that starts with { or [")
 		return
 	}
 	written := d.scalarText(n, key)
@@ -45,7 +45,7 @@ func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, key string) {
 		return
 	}
 	if emptyVariable && !strings.HasSuffix(key, ".tls") { // not even a check may connect in clear text by mistake
-		d.refuse(key, "expected true or false, but the environment variable is empty; fix: set it, or write ${NAME:-false}")
+		d.refuse(key, "expected true or false, but the environment variable is empty").withFix("set it, or write ${NAME:-false}")
 		return
 	}
 	var err error
@@ -82,14 +82,14 @@ func (d *decoder) scalarText(n *yaml.Node, key string) string {
 	}
 	switch {
 	case ruleKey.MatchString(key): // dropping the ! would invert the rule
-		d.unreadable(key, "YAML reads an unquoted ! as a tag; fix: quote the whole value")
+		d.unreadable(key, "YAML reads an unquoted ! as a tag").withFix("quote the whole value")
 	case !tablesKey.MatchString(key):
 		d.warn(key, "YAML tag is ignored", "text from ! to the next space is not part of the value; quote the whole value")
 	case n.Value == "" && exclusionTag.MatchString(n.Tag):
 		return n.Tag
 	default:
 		d.record(problem{code: errcode.ConfigInvalid, line: d.line(key), key: key, unreadable: true, refusal: !tagged,
-			text: `YAML reads an unquoted ! as a tag, so this entry would exclude nothing; fix: write it in quotes and without a space: "!schema.table"`})
+			text: `YAML reads an unquoted ! as a tag, so this entry would exclude nothing`, fix: `write it in quotes and without a space: "!schema.table"`})
 		return "!" + n.Value
 	}
 	return n.Value

@@ -53,8 +53,9 @@ func (r *report) checkSharedKeys(c *Config) {
 		}
 		rivals := byLabel[o.label]
 		if i := slices.IndexFunc(rivals, o.collidesWith); i >= 0 {
-			r.refuse(o.key, "it can write the same keys to topic %s as sink %s/%s does for other rows, so each could overwrite or delete the other's; fix: %s",
-				o.topic, rivals[i].destination.Name, rivals[i].sink.Name, o.fix())
+			r.refuse(o.key, "it can write the same keys to topic %s as sink %s/%s does for other rows, so each could overwrite or delete the other's", o.topic,
+				rivals[i].destination.Name, rivals[i].sink.Name).
+				withFix(o.fix())
 		}
 	}
 }

@@ -1,10 +1,10 @@
 package config
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -23,10 +23,10 @@ func (r *report) checkTableList(key string, list *[]string, without string) {
 	patterns := tablefilter.AsWritten(*list)
 	empty := patterns != nil && len(patterns) == 0
 	if empty || r.blank[key] {
-		r.refuse(key, "the list is empty; fix: list the tables, or remove the key to select %s", without)
+		r.refuse(key, "the list is empty").withFixf("list the tables, or remove the key to select %s", without)
 	}
-	if index, text := undoneExclusion(patterns, true); text != "" {
-		r.refuse(indexKey(key, index), "the exclusion has no effect: %s", text)
+	if index, err := undoneExclusion(patterns, true); err != nil {
+		r.refuse(indexKey(key, index), "the exclusion has no effect: %v", err)
 		if r.forCheck { // it continues with the order of the fix
 			_, *list = tablefilter.Undone(patterns, true)
 		}
@@ -34,23 +34,23 @@ func (r *report) checkTableList(key string, list *[]string, without string) {
 	for i, p := range patterns {
 		p = strings.TrimSpace(p)
 		if strings.HasPrefix(p, "!") && strayCharacters.MatchString(p) {
-			r.refuse(indexKey(key, i), `spaces, quotes, backticks, commas and %% in %q count as part of the name, so it would exclude nothing; `+
-				`fix: write "!schema.table", with * as the wildcard, and ? for such a character`, p)
+			r.refuse(indexKey(key, i), `spaces, quotes, backticks, commas and %% in %q count as part of the name, so it would exclude nothing`, p).
+				withFix(`write "!schema.table", with * as the wildcard, and ? for such a character`)
 		}
 	}
 }
 
 // undoneExclusion describes the first exclusion that a later pattern undoes, with a fix for all.
-// The text is empty if there is none.
-func undoneExclusion(patterns []string, wholly bool) (index int, text string) {
+// The error is nil if there is none.
+func undoneExclusion(patterns []string, wholly bool) (index int, err error) {
 	undone, corrected := tablefilter.Undone(patterns, wholly)
 	if len(undone) == 0 {
-		return 0, ""
+		return 0, nil
 	}
 	for i, p := range corrected {
 		corrected[i] = strconv.Quote(p)
 	}
 	first := undone[0]
-	return first.Exclusion, fmt.Sprintf("the last match wins, so %q selects tables that %q should exclude; fix: write tables: [%s]",
-		patterns[first.By], patterns[first.Exclusion], strings.Join(corrected, ", "))
+	return first.Exclusion, errcode.Errorf("the last match wins, so %q selects tables that %q should exclude", patterns[first.By], patterns[first.Exclusion]).
+		WithFixf("write tables: [%s]", strings.Join(corrected, ", "))
 }

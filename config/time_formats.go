@@ -25,5 +25,5 @@ func (r *report) checkTimeFormats(key string, s *Sink) {
 	check("datetime", f.Datetime, timepattern.Datetime)
 	check("timestamp", f.Timestamp, timepattern.Timestamp)
 	r.require(s.TimeZone == "UTC" || f.Timestamp != "", key+".time_zone",
-		"must be UTC, because the %s format writes every TIMESTAMP in UTC; fix: remove the key, or set debezium.time_formats.timestamp", s.Codec)
+		"must be UTC, because the %s format writes every TIMESTAMP in UTC", s.Codec).withFix("remove the key, or set debezium.time_formats.timestamp")
 }

@@ -84,7 +84,7 @@ func (r *report) checkTopicPatterns(key string, patterns []string) {
 		includes = includes || !excludes
 		isWildcard := name != "" && !strings.ContainsAny(name, `[]{}()|^$\, `)
 		isWholeName := strings.Count(withNamespace(name, "*/*"), "/") == 2
-		r.require(isWildcard && isWholeName, key, "%s is no pattern of topics; fix: write a name, with * or ? as wildcards", show(pattern))
+		r.require(isWildcard && isWholeName, key, "%s is no pattern of topics", show(pattern)).withFix("write a name, with * or ? as wildcards")
 	}
 	r.require(includes, key, `needs a pattern that includes topics, such as "*"`)
 }
@@ -104,18 +104,18 @@ func (r *report) checkKafkaGroups(key string, s *Sink) {
 // checkMirrorGroup keeps a pattern from breaking a mirror's promises, also for tables that are created later.
 func (r *report) checkMirrorGroup(key string, configs map[string]string, s *Sink) {
 	policy, hasPolicy := configs["cleanup.policy"]
-	r.require(!hasPolicy || policy == "compact", key, "a mirror's topics must keep each row; fix: remove cleanup.policy, or publish these tables in a change log")
+	r.require(!hasPolicy || policy == "compact", key, "a mirror's topics must keep each row").withFix("remove cleanup.policy, or publish these tables in a change log")
 
 	longestLag := s.ErasureDeadline().Milliseconds() / 3 // as the Kafka sink calculates it
 	if longestLag == 0 {
 		return
 	}
-	const tooLate = "%s would keep deleted rows for longer than erase_within; fix: %s"
+	const tooLate = "%s would keep deleted rows for longer than erase_within"
 	for _, name := range []string{"min.compaction.lag.ms", "max.compaction.lag.ms"} {
 		lag, _ := strconv.ParseInt(configs[name], 10, 64) // the broker refuses other text
-		r.require(lag <= longestLag, key, tooLate, name, "lower it to a third of that time, or raise erase_within")
+		r.require(lag <= longestLag, key, tooLate, name).withFix("lower it to a third of that time, or raise erase_within")
 	}
-	r.require(configs["redpanda.remote.write"] != "true", key, tooLate, "redpanda.remote.write", "remove it, or set erase_within: 0")
+	r.require(configs["redpanda.remote.write"] != "true", key, tooLate, "redpanda.remote.write").withFix("remove it, or set erase_within: 0")
 }
 
 func (r *report) checkPulsarGroups(key string, groups []PulsarTopicGroup) {

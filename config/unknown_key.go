@@ -32,7 +32,8 @@ func unknownKey(section string, t reflect.Type, e entry, names []string, afterSe
 		}
 	}
 	p.key = section
-	p.text = "unknown key (not shown, as it may contain a secret); fix: put a space after each colon and quote values that contain a comma; " + valid
+	p.text = "unknown key (not shown, as it may contain a secret)"
+	p.fix = "put a space after each colon and quote values that contain a comma; " + valid
 	return p
 }
 

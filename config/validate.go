@@ -24,10 +24,11 @@ func (c *Config) Validate() error {
 }
 
 // require rejects the value of key unless ok is true.
-func (r *report) require(ok bool, key, format string, args ...any) {
-	if !ok {
-		r.invalid(key, format, args...)
+func (r *report) require(ok bool, key, format string, args ...any) *problem {
+	if ok {
+		return &problem{}
 	}
+	return r.invalid(key, format, args...)
 }
 
 func (r *report) check(c *Config) {
@@ -59,7 +60,7 @@ func (r *report) check(c *Config) {
 	bound := c.MemoryBound()
 	r.require(c.Buffers == 0 || c.Buffers >= 1<<20, "buffers", "must be at least 1MiB")
 	r.require(c.Memory <= 0 || bound.Total() <= int64(c.Memory), "memory",
-		"%d MiB is not enough for the other settings, which need %s; fix: raise it, or lower ring.bytes, window or source.max_event", c.Memory>>20, bound)
+		"%d MiB is not enough for the other settings, which need %s", c.Memory>>20, bound).withFix("raise it, or lower ring.bytes, window or source.max_event")
 }
 
 // checkName adds name to taken. Names become file names, so they must differ in
@@ -88,7 +89,7 @@ func (r *report) checkServerIDs(destinations []Destination) {
 		for _, address := range s.Address {
 			if other, taken := owners[replica{address, s.ServerID}]; taken && other != i && s.ServerID != 0 {
 				r.invalid(indexKey("destinations", i)+".source.server_id",
-					"%d is also used by destinations[%d] on the same source; fix: remove it or choose another", s.ServerID, other)
+					"%d is also used by destinations[%d] on the same source", s.ServerID, other).withFix("remove it or choose another")
 			}
 			owners[replica{address, s.ServerID}] = i
 		}
@@ -106,7 +107,7 @@ func (r *report) checkTables(key string, patterns []string) {
 func (r *report) checkTLS(key string, t *TLS) {
 	r.require(t == nil || (t.Cert == "") == (t.Key == ""), key, "cert and key must be set together")
 	if t != nil && t.Verify != "" {
-		r.require(!t.InsecureSkipVerify, key+".verify", "conflicts with insecure_skip_verify; fix: remove one of the two")
+		r.require(!t.InsecureSkipVerify, key+".verify", "conflicts with insecure_skip_verify").withFix("remove one of the two")
 		r.require(t.Verify != verifyCA || t.CA != "", key+".verify", "requires ca, or any publicly signed certificate would pass")
 	}
 }
@@ -143,7 +144,7 @@ var swallowedPassword = regexp.MustCompile(`\spassword[:=]`)
 func (r *report) checkUser(key, user string) {
 	r.require(user != "", key, "required")
 	// User names appear in connection errors.
-	r.require(!swallowedPassword.MatchString(user), key, `the value includes the next key; fix: separate the keys and write "password: " with a space`)
+	r.require(!swallowedPassword.MatchString(user), key, `the value includes the next key`).withFix(`separate the keys and write "password: " with a space`)
 }
 
 func (r *report) checkDestination(key string, d *Destination) {

@@ -130,7 +130,7 @@ func (r *report) checkPulsar(key string, p *Pulsar) {
 	r.require(p.Topics.Partitions > 0, key+".topics.partitions", "must be positive")
 	r.checkPulsarGroups(key+".topics.groups", p.Topics.Groups)
 	r.require(!p.Topics.Partitioned() || !*p.Topics.Create || p.AdminURL != "", key+".topics.partitions",
-		"partitioned topics can only be created through admin_url; fix: set it, or create them yourself and set topics.create to false")
+		"partitioned topics can only be created through admin_url").withFix("set it, or create them yourself and set topics.create to false")
 	r.require(p.MarkerNamespace == "" || pulsarNamespace.MatchString(p.MarkerNamespace), key+".marker_namespace", "expected TENANT/NAMESPACE")
 	r.checkTLS(key+".tls", p.TLS)
 	r.checkPulsarLogin(key, p)
@@ -153,7 +153,7 @@ func (r *report) checkPulsarURLs(key string, p *Pulsar) {
 		r.require(!slices.ContainsFunc(p.AdminURLs(), invalid), key+".admin_url", "expected http://host:port or https://host:port, or a list such as http://a:8080,b:8080")
 	}
 	unencrypted := strings.HasPrefix(p.URL, "pulsar://") && !strings.HasPrefix(p.AdminURL, "https://")
-	r.require(p.TLS == nil || !unencrypted, key+".tls", "has no effect, because pulsar:// is not encrypted; fix: write pulsar+ssl:// in url")
+	r.require(p.TLS == nil || !unencrypted, key+".tls", "has no effect, because pulsar:// is not encrypted").withFix("write pulsar+ssl:// in url")
 }
 
 func (r *report) checkPulsarSchema(key string, s *Sink) {
@@ -164,24 +164,24 @@ func (r *report) checkPulsarSchema(key string, s *Sink) {
 	if s.keyValue() {
 		r.checkKeyValue(field, s)
 	} else {
-		r.require(s.Codec != "avro" && s.Codec != "canal-protobuf", field, "%s needs a JSON codec, not %s; fix: remove the key", schema, s.Codec)
+		r.require(s.Codec != "avro" && s.Codec != "canal-protobuf", field, "%s needs a JSON codec, not %s", schema, s.Codec).withFix("remove the key")
 	}
-	r.require(schema != "json" || s.Codec == "flat", field, "json needs codec: flat; fix: use string")
-	r.require(schema != "json" || s.DDLTopic != s.Topic, field, "json does not describe DDL messages; fix: choose another ddl_topic, or use string")
-	r.require(s.Pulsar.Producer == "wire", field, "requires producer: wire; fix: remove one of the keys")
-	r.require(s.Oversize != "split", field, "parts of a message do not match a schema; fix: remove the key, or choose another oversize policy")
+	r.require(schema != "json" || s.Codec == "flat", field, "json needs codec: flat").withFix("use string")
+	r.require(schema != "json" || s.DDLTopic != s.Topic, field, "json does not describe DDL messages").withFix("choose another ddl_topic, or use string")
+	r.require(s.Pulsar.Producer == "wire", field, "requires producer: wire").withFix("remove one of the keys")
+	r.require(s.Oversize != "split", field, "parts of a message do not match a schema").withFix("remove the key, or choose another oversize policy")
 }
 
 func (r *report) checkKeyValue(field string, s *Sink) {
-	r.require(s.Codec == "flat" || s.followsDebezium(), field, "key_value needs codec: flat, debezium or avro; fix: choose one of them")
-	r.require(s.Key != "table", field, "key_value needs JSON objects as keys; fix: remove key: table")
-	r.require(s.DDLTopic != s.Topic, field, "key_value cannot describe rows and DDL in one topic; fix: choose another ddl_topic")
+	r.require(s.Codec == "flat" || s.followsDebezium(), field, "key_value needs codec: flat, debezium or avro").withFix("choose one of them")
+	r.require(s.Key != "table", field, "key_value needs JSON objects as keys").withFix("remove key: table")
+	r.require(s.DDLTopic != s.Topic, field, "key_value cannot describe rows and DDL in one topic").withFix("choose another ddl_topic")
 	if !s.followsDebezium() {
 		return
 	}
 	d := &s.Debezium
-	r.require(d.KeyConverter == "json" && d.KeyField == "", field, "key_value needs JSON objects as keys; fix: remove debezium.key.converter and key.field")
+	r.require(d.KeyConverter == "json" && d.KeyField == "", field, "key_value needs JSON objects as keys").withFix("remove debezium.key.converter and key.field")
 	inValues := *d.Schemas && s.Codec == "debezium"
 	inKeys := d.KeySchemas != nil && *d.KeySchemas
-	r.require(!inValues && !inKeys, field, "key_value keeps schemas in the broker; fix: remove debezium.schemas.enable and key.schemas.enable")
+	r.require(!inValues && !inKeys, field, "key_value keeps schemas in the broker").withFix("remove debezium.schemas.enable and key.schemas.enable")
 }

@@ -25,7 +25,7 @@ func (d *decoder) expand(text, key string, secret bool) (string, bool) {
 		_, set := d.env(m[1])
 		meantAsVariable := set || m[1] == strings.ToUpper(m[1])
 		if meantAsVariable && ownSecretKey.MatchString(key) {
-			d.refuse(key, "a variable without braces is not expanded, so its name would be the secret; fix: write ${NAME}, or $$ for a literal $")
+			d.refuse(key, "a variable without braces is not expanded, so its name would be the secret").withFix("write ${NAME}, or $$ for a literal $")
 		} else if meantAsVariable {
 			d.warn(key, "variable without braces is not expanded", "the text is used literally; write ${NAME}")
 		}
@@ -40,7 +40,7 @@ func (d *decoder) expand(text, key string, secret bool) (string, bool) {
 			name = "in this value" // the name may be part of a literal password
 		}
 		p := problem{code: errcode.ConfigVariableUnset, line: d.line(key), key: key, unreadable: true,
-			text: "environment variable " + name + " is not set; fix: export it, or write ${NAME:-default}, or $$ for a literal $"}
+			text: "environment variable " + name + " is not set", fix: "export it, or write ${NAME:-default}, or $$ for a literal $"}
 		credential := strings.HasSuffix(key, ".password") || strings.HasSuffix(key, ".token") || strings.HasSuffix(key, ".hash_secret") || strings.HasPrefix(rest, "@")
 		if d.optionalSecrets && credential {
 			d.missingSecrets = append(d.missingSecrets, p)

@@ -51,8 +51,8 @@ func (c *Config) Warnings() []Warning {
 var strayCharacters = regexp.MustCompile("[`'\"%,]|^!\\s|\\s\\.|\\.\\s")
 
 func (r *report) warnTables(key string, patterns []string) {
-	if index, text := undoneExclusion(patterns, false); text != "" {
-		r.warn(indexKey(key, index), "a later pattern undoes an exclusion in some databases", text)
+	if index, err := undoneExclusion(patterns, false); err != nil {
+		r.warn(indexKey(key, index), "a later pattern undoes an exclusion in some databases", err.Error())
 	}
 	for i, p := range patterns {
 		if strayCharacters.MatchString(strings.TrimSpace(p)) {

@@ -3,27 +3,14 @@ package connector
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/connector/internal/check"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// Severity ranks a [Finding].
-type Severity = check.Severity
-
-// The severities.
-const (
-	OK      = check.OK      // no action needed
-	Warning = check.Warning // capture works, with a risk
-	Error   = check.Error   // capture fails or misses changes
-)
-
-// Finding is one result of [Connector.Check].
-type Finding = check.Finding
-
 // Check inspects the settings, privileges and captured tables at every address
 // and returns all findings. It changes nothing on the source.
-func (c *Connector) Check(ctx context.Context) []Finding {
+func (c *Connector) Check(ctx context.Context) []finding.Finding {
 	if !c.opt.Origin.Configured { // the engine decides itself, because it also checks periodically
 		mysqldial.EndPauses()
 	}
@@ -32,7 +19,7 @@ func (c *Connector) Check(ctx context.Context) []Finding {
 
 // CheckSnapshots checks at every address that the captured tables matching
 // tables can be read for a snapshot. It changes nothing on the source.
-func (c *Connector) CheckSnapshots(ctx context.Context, tables *tablefilter.Filter) []Finding {
+func (c *Connector) CheckSnapshots(ctx context.Context, tables *tablefilter.Filter) []finding.Finding {
 	return c.checker.CheckSnapshots(ctx, tables)
 }
 

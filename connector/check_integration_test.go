@@ -67,7 +67,7 @@ func wantFindings(t *testing.T, c *Connector, fragments ...string) {
 	t.Helper()
 	var out strings.Builder
 	for _, f := range c.Check(t.Context()) {
-		fmt.Fprintln(&out, f.Severity, f.What, "->", f.Remedy)
+		fmt.Fprintln(&out, f.Severity, f.Summary(), "->", f.Fix)
 	}
 	for _, fragment := range fragments {
 		if text, absent := strings.CutPrefix(fragment, "!"); strings.Contains(out.String(), text) == absent {

@@ -30,8 +30,8 @@ func (defs *definitions) narrows(t *event.Table) bool {
 
 // columnRuleStop makes an error of the ColumnSelector permanent.
 func columnRuleStop(d *diagnose.Diagnoser, t *event.Table, err error) *StopError {
-	problem, fix := errcode.Split(err.Error())
-	stop := d.Fatal(errcode.SourceColumnRule, problem, fix, nil)
+	m := errcode.Describe(err)
+	stop := d.Fatal(errcode.SourceColumnRule, m.Summary(), m.Fix, nil)
 	if t != nil {
 		stop.Schema, stop.Table = t.Schema, t.Name
 	}

@@ -119,3 +119,6 @@ func (c *Connector) OnLarge(f func(size int)) { c.dumps.OnLarge = f }
 
 // StopError is an error that needs the operator: reading again would not help.
 type StopError = binlog.StopError
+
+// IsStop reports whether err is or wraps a [StopError].
+func IsStop(err error) bool { return binlog.IsStop(err) }

@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 )
 
@@ -136,7 +137,7 @@ func TestSourceDown(t *testing.T) {
 		t.Error(err)
 	}
 	found := c.Check(t.Context())
-	if len(found) != 1 || found[0].Severity != Error || found[0].Remedy == "" {
+	if len(found) != 1 || found[0].Severity != finding.Error || found[0].Fix == "" {
 		t.Errorf("%+v", found)
 	}
 }
@@ -162,7 +163,7 @@ func (*small) Load(context.Context) ([]byte, error) { return nil, nil }
 
 func (k *small) Save(context.Context, []byte) error {
 	k.asked++
-	return &StopError{What: "it does not fit", Remedy: "have less", Err: schema.ErrTooLarge}
+	return &StopError{Problem: "it does not fit", Fix: "have less", Err: schema.ErrTooLarge}
 }
 
 func (*small) Cursors(context.Context) ([]event.Position, error) { return nil, nil }
@@ -181,7 +182,7 @@ func TestHistoryTooLarge(t *testing.T) {
 			r.batch = []*event.Event{{Kind: event.End, Txn: &event.Txn{}}}
 			err := r.flush(t.Context())
 			var stop *StopError
-			if full && err != nil || !full && (!errors.As(err, &stop) || stop.Destination != "shop" || stop.Remedy == "") {
+			if full && err != nil || !full && (!errors.As(err, &stop) || stop.Destination != "shop" || stop.Fix == "") {
 				t.Errorf("full metadata %v: %v", full, err)
 			}
 			r.history.Forget(ddl.Name{Schema: "shop", Table: "t"}) // there is something to be saved again

@@ -2,12 +2,12 @@ package connector
 
 import (
 	"context"
-	"errors"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Description is the current definition of a table.
@@ -54,7 +54,7 @@ func (c *Connector) Describe(ctx context.Context, tables []TableName, visit func
 // describe completes d from the catalog's definition, which may be nil.
 func (defs *definitions) describe(d *Description, def *ddl.Table, sv *source.Server, options schema.Options) error {
 	if def == nil {
-		return errors.New("the source shows no columns; fix: grant SELECT on the table")
+		return errcode.New("the source shows no columns").WithFix("grant SELECT on the table")
 	}
 	logged := schema.Logged{Metadata: sv.Vars["binlog_row_metadata"]}
 	promoted, _ := def.PromotedKey()

@@ -126,7 +126,7 @@ func (c *Connector) recordErrant(ctx context.Context, errant event.GTID, failure
 	var detail string
 	unreadable := errors.As(failure, new(*binlog.ServerError)) || errors.Is(failure, binlog.ErrMalformed)
 	switch {
-	case unreadable, errors.As(c.diag.Classify(failure), new(*StopError)):
+	case unreadable, IsStop(c.diag.Classify(failure)):
 		c.log.Warn("cannot search the new source server for its own changes", "error", failure, "hint", advice)
 		detail = "the new source server's own transactions, which could not be read"
 	case failure != nil, errant.IsZero():

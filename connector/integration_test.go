@@ -25,6 +25,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
@@ -131,7 +132,7 @@ func readError(t *testing.T, c *Connector, from event.Cursor) error {
 	if !errors.As(err, &stop) {
 		t.Fatalf("Read ended with %v, which is no StopError", err)
 	}
-	if stop.Remedy == "" || stop.Destination == "" {
+	if stop.Fix == "" || stop.Destination == "" {
 		t.Errorf("the error lacks a remedy or its destination: %v", err)
 	}
 	return err
@@ -614,8 +615,8 @@ func TestStops(t *testing.T) {
 				found := con.Check(t.Context())
 				bad := 0
 				for _, f := range found {
-					t.Log(f.Severity, f.What, "|", f.Remedy)
-					if f.Severity == Error {
+					t.Log(f.Severity, f.Summary(), "|", f.Fix)
+					if f.Severity == finding.Error {
 						bad++
 					}
 				}
@@ -624,9 +625,9 @@ func TestStops(t *testing.T) {
 				}
 			}
 			for _, f := range newConnector(t, s, "latest").Check(t.Context()) {
-				t.Log(f.Severity, f.What, "|", f.Remedy)
-				if f.Severity == Error {
-					t.Errorf("%s: %s", f.What, f.Remedy)
+				t.Log(f.Severity, f.Summary(), "|", f.Fix)
+				if f.Severity == finding.Error {
+					t.Errorf("%s: %s", f.Summary(), f.Fix)
 				}
 			}
 		})
@@ -736,7 +737,7 @@ func TestLogins(t *testing.T) {
 	wrong := newConnectorWith(t, s, func(o *Options) {
 		o.Config.Source.User, o.Config.Source.Password, o.TLS = "caching_sha2_password", "secret", &tls.Config{RootCAs: x509.NewCertPool()}
 	})
-	if f := wrong.Check(t.Context()); len(f) != 1 || f[0].Severity != Error || !strings.Contains(f[0].What, "certificate") {
+	if f := wrong.Check(t.Context()); len(f) != 1 || f[0].Severity != finding.Error || !strings.Contains(f[0].Summary(), "certificate") {
 		t.Errorf("a certificate of an unknown issuer: %v", f)
 	}
 }
@@ -988,7 +989,7 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 				}, c.patterns...)
 				var unmet []string
 				for _, f := range con.Check(t.Context()) {
-					if p, ok := strings.CutPrefix(f.What, "tables: "); ok && f.Severity == Warning && f.Remedy != "" {
+					if p, ok := strings.CutPrefix(f.Summary(), "tables: "); ok && f.Severity == finding.Warning && f.Fix != "" {
 						unmet = append(unmet, strings.TrimSuffix(strings.TrimPrefix(p, "exclusion "), " matches no table"))
 					}
 				}

@@ -38,7 +38,7 @@ func (c *Connector) withRetries(ctx context.Context, f func() error) error {
 			return ctx.Err()
 		}
 		c.state.update(func(s *Status) { s.Err = cmp.Or(err, c.state.readErr) })
-		if err == nil || errors.As(err, new(*StopError)) {
+		if err == nil || IsStop(err) {
 			tries.Succeeded() // the source has answered
 			return err
 		}
@@ -87,7 +87,7 @@ func (r *reader) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err = r.classify(err); errors.As(err, new(*StopError)) {
+		if err = r.classify(err); IsStop(err) {
 			return err
 		}
 		r.byOffset = diagnose.RefusedByGTID(err) || r.byOffset && !r.progress

@@ -59,7 +59,7 @@ func (r *reader) recheckLoss(err error, sv *source.Server) error {
 		return err
 	}
 	r.lostAt = at
-	return fmt.Errorf("%s; asking the other servers", stop.What)
+	return fmt.Errorf("%s; asking the other servers", stop.Problem)
 }
 
 // lossPoint is where a stream has failed.

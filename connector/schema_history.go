@@ -28,9 +28,9 @@ func (n *schemaSource) view() (*schema.View, error) {
 		}
 		if skipped, _ := kept.PassesOver(ddl.Name{}); skipped {
 			return nil, &StopError{
-				Destination: r.c.opt.Config.Name, Code: string(errcode.SchemaSkipConflict),
-				What:   "the schema history records rows skipped by on_table_error, and schema: log would ignore that record",
-				Remedy: "set schema: history until every sink is past those rows, shut down gracefully, and run: binlogmq schema forget",
+				Destination: r.c.opt.Config.Name, Code: errcode.SchemaSkipConflict,
+				Problem: "the schema history records rows skipped by on_table_error, and schema: log would ignore that record",
+				Fix:     "set schema: history until every sink is past those rows, shut down gracefully, and run: binlogmq schema forget",
 			}
 		}
 	}
@@ -86,7 +86,7 @@ func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement
 	n.inGap = true
 	_, err := n.scan(from, n.r.last, visit, nil)
 	n.inGap = false
-	if errors.As(n.r.c.diag.Classify(err), new(*StopError)) {
+	if IsStop(n.r.c.diag.Classify(err)) {
 		n.r.c.log.Warn("cannot update the schema history; rebuilding it", "error", err)
 		return schema.ErrNoGap
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -480,7 +481,9 @@ func TestSchemaOfManyTenants(t *testing.T) {
 		if !alike {
 			captured = []string{"t1"}
 			f.expectStop(f.connector(), from, errcode.SchemaHistoryTooLarge, "several destinations")
-			if !slices.ContainsFunc(f.connector().Check(t.Context()), func(x Finding) bool { return strings.Contains(x.What, errcode.SchemaHistoryTooLarge.Tag()) }) {
+			if !slices.ContainsFunc(f.connector().Check(t.Context()), func(x finding.Finding) bool {
+				return strings.Contains(x.Summary(), errcode.SchemaHistoryTooLarge.Tag())
+			}) {
 				t.Error("check does not report the limit")
 			}
 		}

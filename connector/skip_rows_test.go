@@ -17,7 +17,7 @@ import (
 func TestUnreadRowsAreLogged(t *testing.T) {
 	var out bytes.Buffer
 	w := unreadRows{log: slog.New(slog.NewTextHandler(&out, nil)), tables: map[string]*tableSkips{}}
-	why := &binlog.StopError{What: "gone"}
+	why := &binlog.StopError{Problem: "gone"}
 	began := time.Now()
 	for range 20 {
 		w.take(&binlog.Unread{Schema: "shop", Table: "t", Rows: 3, Why: why})

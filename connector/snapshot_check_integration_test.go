@@ -35,7 +35,7 @@ func TestCheckSnapshots(t *testing.T) {
 				}
 				text := ""
 				for _, f := range con.CheckSnapshots(t.Context(), f) {
-					text += fmt.Sprintln(f.Severity, f.What, "->", f.Remedy)
+					text += fmt.Sprintln(f.Severity, f.Summary(), "->", f.Fix)
 				}
 				return text
 			}
@@ -49,15 +49,15 @@ func TestCheckSnapshots(t *testing.T) {
 				}
 			}
 			account := "'" + user + "'@'127.0.0.1'"
-			want(found(), "warning no table of database "+db+" is visible", "GRANT SELECT ON `"+db+"`.* TO "+account+";", "error [SOURCE_PRIVILEGE_MISSING] user "+user+" may not read all tables", "!ok ")
+			want(found(), "warning no table of database "+db+" is visible", "GRANT SELECT ON `"+db+"`.* TO "+account+";", "error [SOURCE_PRIVILEGE_MISSING] user "+user+" may not read all tables", "!info ")
 			s.Exec("GRANT INSERT ON `" + db + "`.* TO " + user + "@'127.0.0.1'")
 			s.Exec("GRANT SELECT ON `" + db + "`.other TO " + user + "@'127.0.0.1'")
 			want(found(), "error [SOURCE_PRIVILEGE_MISSING] user "+user+" may not read 3 of the tables", "GRANT SELECT ON `"+db+"`.`a``b` TO "+account+";", "GRANT SELECT ON `"+db+"`.`plain` TO "+account+";", "!`other`", "!is visible")
-			want(found(db+".o*"), "ok 1 table can be read", "warning user "+user+" may not read all", "!error")
+			want(found(db+".o*"), "info 1 table can be read", "warning user "+user+" may not read all", "!error")
 			want(found("nowhere.*"), "!"+db)
 			s.Exec("GRANT SELECT ON `" + db + "`.* TO " + user + "@'127.0.0.1'")
-			want(found(), "ok 4 tables can be read", "!may not read all", "warning 1 tables are not transactional", db+".plain", "!error", "tables without a key")
-			want(found(db+".a*"), "ok 1 table can be read", "!tables without a key")
+			want(found(), "info 4 tables can be read", "!may not read all", "warning 1 tables are not transactional", db+".plain", "!error", "tables without a key")
+			want(found(db+".a*"), "info 1 table can be read", "!tables without a key")
 			want(found(db+".nullable"), "tables without a key")
 
 			// What the account may by a role, it may.
@@ -73,7 +73,7 @@ func TestCheckSnapshots(t *testing.T) {
 			} else {
 				s.Exec("SET DEFAULT ROLE " + role + " TO " + user + "@'127.0.0.1'")
 			}
-			want(found(), "ok 4 tables can be read", "!may not read all", "!error")
+			want(found(), "info 4 tables can be read", "!may not read all", "!error")
 		})
 	}
 }

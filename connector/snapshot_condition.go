@@ -2,7 +2,6 @@ package connector
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -49,7 +48,7 @@ func (c *Connector) CheckCondition(ctx context.Context, table, condition string)
 	switch source.ErrorCode(err) {
 	case mysql.ER_BAD_FIELD_ERROR, mysql.ER_PARSE_ERROR, mysql.ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT, mysql.ER_OPERAND_COLUMNS,
 		mysql.ER_NO_DB_ERROR: // a function that this version lacks
-		return errcode.SnapshotRequestRejected.Errorf("the source rejected the condition for %s: %w; fix: correct the condition", table, err)
+		return errcode.SnapshotRequestRejected.Errorf("the source rejected the condition for %s: %w", table, err).WithFix("correct the condition")
 	}
 	return nil
 }
@@ -69,5 +68,5 @@ func (c *Connector) CheckTables(ctx context.Context, patterns []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("no such table on the source: %s; fix: check the spelling and the letter case", diagnose.Names(missing))
+	return errcode.Errorf("no such table on the source: %s", diagnose.Names(missing)).WithFix("check the spelling and the letter case")
 }

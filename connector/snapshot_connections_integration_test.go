@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -91,9 +92,9 @@ func TestKeylessSnapshotFailsBeforeItsFirstRow(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()
 			c := requestTables(t, s, db, limitedAccount(t, s, db, budget.Stream), "a", "keyless")
-			for severity, findings := range map[Severity][]Finding{Warning: c.Check(t.Context()), Error: c.CheckSnapshots(t.Context(), c.opt.Tables)} {
-				if !slices.ContainsFunc(findings, func(f Finding) bool {
-					return f.Severity == severity && strings.HasSuffix(f.Remedy, "WITH MAX_USER_CONNECTIONS 12;")
+			for severity, findings := range map[finding.Severity][]finding.Finding{finding.Warning: c.Check(t.Context()), finding.Error: c.CheckSnapshots(t.Context(), c.opt.Tables)} {
+				if !slices.ContainsFunc(findings, func(f finding.Finding) bool {
+					return f.Severity == severity && strings.HasSuffix(f.Fix, "WITH MAX_USER_CONNECTIONS 12;")
 				}) {
 					t.Errorf("no %v about the limit in %v", severity, findings)
 				}
@@ -209,7 +210,7 @@ func TestUnknownUserIsAFailedLogin(t *testing.T) {
 			t.Fatal(err)
 		}
 		if strings.Contains(err.Error(), "ERROR 1524") {
-			if found := c.Check(t.Context()); len(found) != 1 || !strings.Contains(found[0].What, "[SOURCE_LOGIN_FAILED]") || !strings.Contains(found[0].What, "does not exist") {
+			if found := c.Check(t.Context()); len(found) != 1 || !strings.Contains(found[0].Summary(), "[SOURCE_LOGIN_FAILED]") || !strings.Contains(found[0].Summary(), "does not exist") {
 				t.Error(found)
 			}
 			return

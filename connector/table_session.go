@@ -11,7 +11,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
-	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
@@ -60,7 +59,7 @@ func (c *Connector) connectTo(ctx context.Context, uuid string) (tableread.Sessi
 		}
 		errs = append(errs, err)
 	}
-	return nil, errors.New(diagnose.Joined(errs))
+	return nil, errcode.Quote(errors.Join(errs...))
 }
 
 func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tableread.Session, error) {
@@ -70,8 +69,8 @@ func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tablerea
 	}
 	if sv.UUID != uuid {
 		s.Close()
-		return nil, errcode.SourceUnreachable.Errorf("%s leads to server %s, but the stream comes from %s; "+
-			"fix: unless this is a failover, make each source.address lead to one server at a time", addr, sv.UUID, uuid)
+		return nil, errcode.SourceUnreachable.Errorf("%s leads to server %s, but the stream comes from %s", addr, sv.UUID, uuid).
+			WithFix("unless this is a failover, make each source.address lead to one server at a time")
 	}
 	s.Timeout = time.Minute // old servers open tables to describe them
 	return &tableSession{c: c, s: s, sv: sv}, nil

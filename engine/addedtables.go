@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -92,7 +91,7 @@ func (r *sinkRunner) throughOutages(ctx context.Context, message string, try fun
 	var tries outage.Retry
 	for {
 		err := try()
-		_, permanent := errors.AsType[*connector.StopError](err)
+		permanent := connector.IsStop(err)
 		if permanent || ctx.Err() != nil || slices.Contains(final, errcode.Of(err)) {
 			return err
 		}

@@ -7,23 +7,24 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/check"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 )
 
 // Severity says how a [Finding] affects a run.
-type Severity = check.Severity
+type Severity = finding.Severity
 
 // The severities.
 const (
-	SeverityInfo    = check.SeverityInfo
-	SeverityWarning = check.SeverityWarning
-	SeverityError   = check.SeverityError // a run would fail or miss changes
+	SeverityInfo    = finding.Info
+	SeverityWarning = finding.Warning
+	SeverityError   = finding.Error // a run would fail or miss changes
 )
 
 // Finding is one result of [Check].
-type Finding = check.Finding
+type Finding = finding.Finding
 
 // TableRoute says how a sink publishes a table.
-type TableRoute = check.TableRoute
+type TableRoute = finding.TableRoute
 
 // Check tests the configuration, the saved state, the sources and the brokers,
 // and returns all findings, grouped by section. It builds the same components as

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -54,12 +53,12 @@ func Consume(ctx context.Context, cfg *config.Config, name string, handle func(c
 // It returns the failure of a destination, unless on_failure is wait.
 func (e *Engine) Consume(ctx context.Context, name string, handle func(context.Context, Change) error) (err error) {
 	if name == "" || strings.HasPrefix(name, state.SinkPrefix) {
-		return fmt.Errorf("consumer name %q is empty or starts with %q; fix: choose another name", name, state.SinkPrefix)
+		return errcode.Errorf("consumer name %q is empty or starts with %q", name, state.SinkPrefix).WithFix("choose another name")
 	}
 	e.consuming.Add(1)
 	defer e.consuming.Add(-1)
 	if _, taken := e.consumers.LoadOrStore(name, nil); taken {
-		return fmt.Errorf("consumer %q is already running; fix: give each call its own name", name)
+		return errcode.Errorf("consumer %q is already running", name).WithFix("give each call its own name")
 	}
 	defer e.consumers.Delete(name)
 	c := &consumer{engine: e, name: name, handle: handle, deliveries: make(chan *delivery)}

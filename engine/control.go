@@ -164,7 +164,8 @@ func (e *Engine) pipeline(destination string) (*pipeline, error) {
 	case failed:
 		return nil, fmt.Errorf("destination %s: %w: %w", destination, admin.ErrElsewhere, now.err)
 	case standby:
-		return nil, fmt.Errorf("destination %s: %w; fix: send the request to its owner (%s)", destination, admin.ErrElsewhere, cmp.Or(s.otherOwner(), "none yet"))
+		return nil, errcode.Errorf("destination %s: %w", destination, admin.ErrElsewhere).
+			WithFixf("send the request to its owner (%s)", cmp.Or(s.otherOwner(), "none yet"))
 	}
 	return now.pipeline, nil
 }

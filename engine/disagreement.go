@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // disagreementFix blames no file. The settings that ran last need not be the right ones: a node
@@ -29,7 +30,7 @@ func (s *settings) disagreement(self string, nodes []cluster.Node) []admin.RuleW
 		return nil
 	}
 	slices.Sort(others)
-	text := fmt.Sprintf("the nodes disagree on the column rules of %s (%s versus %s), so one of them can publish protected values; fix: %s",
-		s.Name, self, strings.Join(others, ", "), disagreementFix)
-	return []admin.RuleWarning{{Reason: admin.RulesDiffer, Text: text}}
+	text := fmt.Sprintf("the nodes disagree on the column rules of %s (%s versus %s), so one of them can publish protected values",
+		s.Name, self, strings.Join(others, ", "))
+	return []admin.RuleWarning{{Reason: admin.RulesDiffer, Text: errcode.Join(text, disagreementFix)}}
 }

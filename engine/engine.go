@@ -135,7 +135,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		return nil, err
 	}
 	if opts.Once && !slices.ContainsFunc(cfg.Destinations, func(d config.Destination) bool { return len(d.Sinks) > 0 }) {
-		return nil, errcode.EngineIncomplete.New("no destination has a sink to publish to; fix: add a sink, or run without --once")
+		return nil, errcode.EngineIncomplete.New("no destination has a sink to publish to").WithFix("add a sink, or run without --once")
 	}
 	tempBytes, err := scratch.LimitFromEnv()
 	if err != nil {
@@ -233,7 +233,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		}
 		listener, err := net.Listen("tcp", e.cfg.Canal.Listen)
 		if err != nil {
-			return errcode.EngineListen.Errorf("canal: %w; fix: set canal.listen to a free address", err)
+			return errcode.EngineListen.Errorf("canal: %w", err).WithFix("set canal.listen to a free address")
 		}
 		e.log.Info("Canal server listening", "address", listener.Addr().String(), "filter", e.cfg.Canal.Filter)
 		wg.Go(func() { canalErr = canal.Serve(e.scope.soft, listener) })

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 )
@@ -86,7 +87,7 @@ func (w *exposureWatch) warnings() (all []admin.RuleWarning) {
 		if x.Unmatched != "" {
 			reason = admin.RuleUnmatched
 		}
-		all = append(all, admin.RuleWarning{Reason: reason, Text: x.Problem() + "; fix: " + x.Fix})
+		all = append(all, admin.RuleWarning{Reason: reason, Text: errcode.Join(x.Problem(), x.Fix)})
 	}
 	return all
 }
@@ -106,7 +107,7 @@ func (w *exposureWatch) show(search *factory.ExposureSearch, found []factory.Exp
 		w.inherited = nil
 		for _, x := range found {
 			if x.Inherited {
-				w.inherited = append(w.inherited, x.Problem()+"; fix: "+x.Fix)
+				w.inherited = append(w.inherited, errcode.Join(x.Problem(), x.Fix))
 			}
 		}
 		found = slices.DeleteFunc(slices.Clone(found), func(x factory.Exposure) bool { return x.Expected || x.Inherited })

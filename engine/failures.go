@@ -195,7 +195,7 @@ func (p *pipeline) fail(client string, err error) error {
 	f := p.assess(client, err)
 	// A pipeline with one subscriber ends here, and its last message has the advice.
 	if p.failures.add(f, err) && p.isShared() && !recovery.Temporary(err) {
-		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", errcode.Parse(f.advice.Apply(f.Error)).Hint())
+		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", errcode.Flatten(errcode.Advise(err, f.advice)).Hint())
 	}
 	return errcode.Advise(err, f.advice)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -126,7 +127,7 @@ func (g *gate) wait(ctx context.Context) (alone bool) {
 }
 
 func (g *gate) warn(v verdict) {
-	text := v.problem() + ", so it stands by; fix: " + disagreementFix
+	text := errcode.Join(v.problem()+", so it stands by", disagreementFix)
 	if g.warning.Swap(text) != text {
 		g.s.log.Warn("standing by with other settings", "problem", v.problem(), "hint", disagreementFix)
 	}

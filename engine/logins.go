@@ -2,7 +2,6 @@ package engine
 
 import (
 	"errors"
-	"strings"
 	"time"
 
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
@@ -21,15 +20,15 @@ func (e *Engine) retryRefused() {
 // statusText is errcode.Text, and says when a refused login is tried again. The error itself
 // does not, because it may also end a command or the process.
 func statusText(err error) string {
-	text := errcode.Text(err)
 	refusal, paused := errors.AsType[*mysqldial.Refusal](err)
 	if !paused {
-		return text
+		return errcode.Text(err)
 	}
 	next := "; the next attempt is due now"
 	if time.Now().Before(refusal.NextAttempt) {
 		next = "; the next attempt is at " + refusal.NextAttempt.UTC().Format(time.RFC3339)
 	}
-	problem, _ := errcode.Split(text)
-	return problem + next + strings.TrimPrefix(text, problem)
+	m := errcode.Flatten(err)
+	m.Problem += next
+	return m.Error()
 }

@@ -50,7 +50,7 @@ func (m *member) view() (cluster.View, error) {
 		}
 	}
 	if _, joined := view.Self(); !joined {
-		return view, errcode.StateUnreachable.New("this node has not joined the cluster yet; fix: see its log")
+		return view, errcode.StateUnreachable.New("this node has not joined the cluster yet").WithFix("see its log")
 	}
 	return view, nil
 }

@@ -116,7 +116,7 @@ func (c *completion) await(what string, done func() bool) error {
 			return now.err
 		}
 		if s.scope.stopping() {
-			return errcode.EngineIncomplete.Errorf("destination %s: interrupted while waiting for %s; fix: run the command again", s.name, what)
+			return errcode.EngineIncomplete.Errorf("destination %s: interrupted while waiting for %s", s.name, what).WithFix("run the command again")
 		}
 		if err := c.checkPipeline(); err != nil {
 			return err
@@ -125,8 +125,8 @@ func (c *completion) await(what string, done func() bool) error {
 			return nil
 		}
 		if c.progress.idle() > s.engine.oncePatience {
-			return errcode.EngineIncomplete.Errorf("destination %s: no progress for %v while waiting for %s; fix: remove the cause that the log names, and run the command again",
-				s.name, s.engine.oncePatience, what)
+			return errcode.EngineIncomplete.Errorf("destination %s: no progress for %v while waiting for %s", s.name, s.engine.oncePatience, what).
+				WithFix("remove the cause that the log names, and run the command again")
 		}
 	}
 }
@@ -147,8 +147,8 @@ func (c *completion) checkPipeline() error {
 		err := r.failure()
 		switch {
 		case r.paused():
-			err = errcode.EngineIncomplete.Errorf("destination %s: sink %s is paused; fix: %s",
-				p.Config.Name, r.cfg.Name, errcode.Command("resume", p.engine.cfg.Path(), "--destination", p.Config.Name, "--sink", r.cfg.Name))
+			err = errcode.EngineIncomplete.Errorf("destination %s: sink %s is paused", p.Config.Name, r.cfg.Name).
+				WithFix(errcode.Command("resume", p.engine.cfg.Path(), "--destination", p.Config.Name, "--sink", r.cfg.Name))
 		case err == nil && ring.Err != nil && r.status(ring, p.source.Status()).Behind <= 0:
 			err = p.showStop("", ring.Err, resultPatience)
 		case err == nil:
@@ -301,7 +301,7 @@ func (c *completion) awaitSnapshots() error {
 		if !slices.ContainsFunc(saved.Queue, awaited) {
 			return true
 		}
-		if _, stop := errors.AsType[*connector.StopError](active.Err); stop && active.State == connector.SnapshotFailing {
+		if connector.IsStop(active.Err) && active.State == connector.SnapshotFailing {
 			blocked = active.Err
 		}
 		if awaited(saved.Queue[0]) && !reflect.DeepEqual(saved.Progress, last) {
@@ -361,7 +361,7 @@ func (c *completion) checkSaved() error {
 			return errcode.StateAccess.Wrap(err)
 		}
 		if saved.Cursor.Last() < c.ordinal {
-			return errcode.EngineIncomplete.Errorf("destination %s: the cursor of sink %s was not saved; fix: run the command again", c.supervisor.name, r.cfg.Name)
+			return errcode.EngineIncomplete.Errorf("destination %s: the cursor of sink %s was not saved", c.supervisor.name, r.cfg.Name).WithFix("run the command again")
 		}
 	}
 	return nil

@@ -93,7 +93,7 @@ func (e *Engine) logWarnings(cfg *config.Config) {
 func (e *Engine) loadConfig() (*config.Config, error) {
 	if e.opts.LoadConfig == nil {
 		if e.cfg.Path() == "" {
-			return nil, errors.New("the configuration did not come from a file; fix: set Options.LoadConfig")
+			return nil, errcode.New("the configuration did not come from a file").WithFix("set Options.LoadConfig")
 		}
 		return config.Load(e.cfg.Path())
 	}
@@ -209,7 +209,7 @@ func (u *update) await(ctx context.Context) error {
 			return now.pipeline.source.Status().Err
 		}
 		if retry.Sleep(ctx, 20*time.Millisecond) != nil {
-			return errors.New("not running yet; fix: see binlogmq status")
+			return errcode.New("not running yet").WithFix("see binlogmq status")
 		}
 	}
 }
@@ -275,8 +275,8 @@ func (e *Engine) pruneCursors(ctx context.Context, d *config.Destination, reques
 			continue
 		}
 		if !request.Prune {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the cursor of removed sink %s/%s keeps old table definitions and may set the start of new sinks; "+
-				"fix: unless the sink will return, run: binlogmq reload --prune", d.Name, sub.Name()))
+			plan.Warnings = append(plan.Warnings, errcode.Join(fmt.Sprintf("the cursor of removed sink %s/%s keeps old table definitions and may set the start of new sinks", d.Name, sub.Name()),
+				"unless the sink will return, run: binlogmq reload --prune"))
 			continue
 		}
 		if !request.DryRun {

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/engine/internal/check"
 	"github.com/binlogmq/binlogmq/engine/internal/configdiff"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // checkedConfig is a configuration that has passed a dry run. The reloads of a cluster and of the
@@ -48,7 +48,7 @@ func (e *Engine) prepareReload(ctx context.Context, request admin.ReloadRequest)
 
 func (e *Engine) planChecked(ctx context.Context, request admin.ReloadRequest) (*reloadPlan, error) {
 	if e.checked == nil || e.checked.digest != request.Digest {
-		return nil, errors.New("another reload has replaced the settings that were checked; fix: reload again")
+		return nil, errcode.New("another reload has replaced the settings that were checked").WithFix("reload again")
 	}
 	plan, err := e.planReload(ctx, e.checked.cfg, request)
 	if err != nil {

@@ -30,8 +30,7 @@ func (c controller) NodesWithOtherSettings(ctx context.Context, changes []admin.
 				continue
 			}
 			if names := differingDestinations(own, node.Settings, changes); len(names) > 0 {
-				err := errcode.ClusterNodeNotReloaded.Errorf("node %s still has other settings for %s; "+
-					"fix: give it the same file, and there run: binlogmq reload", node.Name, strings.Join(names, ", "))
+				err := errcode.ClusterNodeNotReloaded.Errorf("node %s still has other settings for %s", node.Name, strings.Join(names, ", "))
 				errs = append(errs, errcode.Text(err))
 			}
 		}

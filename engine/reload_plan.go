@@ -111,8 +111,8 @@ func (u *update) startWarning() string {
 		old := findSink(u.old.Destination, s.Name)
 		stillLoads := u.next.LoadsAddedTables(s) || factory.Fills(s)
 		if old != nil && u.old.LoadsAddedTables(old) && !stillLoads {
-			return "removing start: snapshot from destination " + u.next.Name + " ends the loads of added tables" +
-				"; fix: to keep them, restore the line; docs/guide/growing.md shows how to add a sink without a snapshot"
+			return errcode.Join("removing start: snapshot from destination "+u.next.Name+" ends the loads of added tables",
+				"to keep them, restore the line; docs/guide/growing.md shows how to add a sink without a snapshot")
 		}
 	}
 	return ""
@@ -167,8 +167,8 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 			if renew {
 				actions = []string{"retry destination " + u.next.Name}
 			} else if !request.DryRun {
-				plan.Warnings = append(plan.Warnings, "this node's settings for destination "+u.next.Name+" remain outdated; "+
-					"fix: update its file; to return to the older settings, run: binlogmq reload --force")
+				plan.Warnings = append(plan.Warnings, errcode.Join("this node's settings for destination "+u.next.Name+" remain outdated",
+					"update its file; to return to the older settings, run: binlogmq reload --force"))
 			}
 		}
 		if warning := u.startWarning(); warning != "" {
@@ -183,7 +183,7 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 		}
 	}
 	if len(fixed) > 0 {
-		return nil, errcode.ControlRestartRequired.Errorf("a reload cannot change %s; fix: restart binlogmq, or revert that change", strings.Join(fixed, ", "))
+		return nil, errcode.ControlRestartRequired.Errorf("a reload cannot change %s", strings.Join(fixed, ", "))
 	}
 	return plan, nil
 }
@@ -200,8 +200,8 @@ func (e *Engine) checkDefaultName(plan *reloadPlan) error {
 	for _, s := range plan.removed {
 		lines = append(lines, "`name: "+s.name+"`")
 	}
-	return errcode.StatePredecessor.Errorf("this edit renames the destination to its default, %s, which could skip changes; "+
-		"fix: to keep its cursors, add to the destination: %s; for a new pipeline, add `name: %[1]s`", name, strings.Join(lines, " or "))
+	return errcode.StatePredecessor.Errorf("this edit renames the destination to its default, %s, which could skip changes", name).
+		WithFixf("to keep its cursors, add to the destination: %s; for a new pipeline, add `name: %s`", strings.Join(lines, " or "), name)
 }
 
 // hasOutdatedSettings is false while the state store cannot tell.

@@ -120,7 +120,7 @@ func (r *sinkRunner) topicWarnings() (warnings []string) {
 		return warnings
 	}
 	for _, l := range *late {
-		text := l.Message + "; fix: " + l.Fixes[0]
+		text := errcode.Join(l.Message, l.Fixes[0])
 		if len(l.Fixes) > 1 {
 			text += ", and likewise for the other topics"
 		}

@@ -2,15 +2,15 @@ package engine
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-var errNotRunning = fmt.Errorf("%w: the destination is starting or stopping; fix: see binlogmq status, and retry", admin.ErrConflict)
+var errNotRunning = errcode.Errorf("%w: the destination is starting or stopping", admin.ErrConflict).WithFix("see binlogmq status, and retry")
 
 // changeSinks calls change, which may halt and launch sinks, unless the pipeline
 // is starting or stopping. Changes do not overlap.

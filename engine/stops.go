@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -32,7 +31,7 @@ func (p *pipeline) showStop(client string, err error, patience time.Duration) er
 
 // showSourceError is showStop for the status of a connector, which also has errors that it retries.
 func (p *pipeline) showSourceError(err error) error {
-	if _, stop := errors.AsType[*connector.StopError](err); stop {
+	if connector.IsStop(err) {
 		return p.showStop("", err, statusPatience)
 	}
 	return err

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -66,12 +65,13 @@ func refuseCanalSyntax(patterns []string) error {
 	if refusal == nil {
 		return nil
 	}
-	return fmt.Errorf("expected table patterns, not regular expressions as in Canal; fix: write %q", strings.Join(corrected, ","))
+	return errcode.New("expected table patterns, not regular expressions as in Canal").WithFixf("write %q", strings.Join(corrected, ","))
 }
 
 func checkPattern(pattern string) error {
 	if regexpOperator.MatchString(pattern) {
-		return fmt.Errorf(`table pattern %q looks like a regular expression, which is not supported; fix: list the tables with commas, use * and ?, or write \[ and \| for those characters`, pattern)
+		return errcode.Errorf(`table pattern %q looks like a regular expression, which is not supported`, pattern).
+			WithFix(`list the tables with commas, use * and ?, or write \[ and \| for those characters`)
 	}
 	return tablefilter.Check([]string{pattern})
 }

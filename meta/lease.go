@@ -50,16 +50,16 @@ type OwnedError struct {
 	Since       time.Time // when it took the lease; zero when not known
 }
 
-func (e *OwnedError) Error() string {
-	return errcode.StateInUse.Prefix(fmt.Sprintf("destination %s is owned by %s (epoch %d); "+
-		"fix: use `binlogmq recover`, which works while it runs; this command needs a destination that runs on no node", e.Destination, e.Owner, e.Epoch))
+func (e *OwnedError) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the error's code, problem and fix.
+func (e *OwnedError) Unwrap() error {
+	return errcode.StateInUse.Errorf("destination %s is owned by %s (epoch %d)", e.Destination, e.Owner, e.Epoch).
+		WithFix("use `binlogmq recover`, which works while it runs; this command needs a destination that runs on no node")
 }
 
-// ErrorCode returns STATE_IN_USE.
-func (e *OwnedError) ErrorCode() string { return string(errcode.StateInUse) }
-
-// Unwrap returns ErrFenced.
-func (e *OwnedError) Unwrap() error { return ErrFenced }
+// Is matches ErrFenced.
+func (e *OwnedError) Is(target error) bool { return target == ErrFenced }
 
 // Sole is the Lease of a store that only one process can open at a time.
 type Sole struct {

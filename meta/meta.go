@@ -112,13 +112,13 @@ func (r *Record) Clone() *Record {
 // Errors that stores return, possibly wrapped.
 var (
 	// ErrDamaged means that a saved record or document is corrupt.
-	ErrDamaged = errcode.StateCorrupt.New("corrupt")
+	ErrDamaged error = errcode.StateCorrupt.New("corrupt")
 	// ErrNotFound means that no such record or document is saved.
 	ErrNotFound = errors.New("no cursor is saved")
 
 	// ErrFenced means that this process does not hold the lease. Nothing was
 	// saved, and the process must stop the destination.
-	ErrFenced = errcode.StateLeaseLost.New("this process does not own the destination")
+	ErrFenced error = errcode.StateLeaseLost.New("this process does not own the destination")
 )
 
 // Store saves records. It is safe for concurrent use by one process; calls for one identity

@@ -162,7 +162,7 @@ func (d *destination) moved(s *sub, freed bool) {
 	d.wakeForLaggards(f) // s may have nothing left to do
 }
 
-var errBackward = errors.New("the cursor would move backward; fix: report this as a bug")
+var errBackward = errors.New("the cursor would move backward")
 
 // ack acknowledges the oldest outstanding batch, and takes the state with it.
 func (s *sub) ack(id int64, state []byte, lazy LazyState) (freed bool, err error) {

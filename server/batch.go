@@ -100,8 +100,7 @@ func (s *sub) look(sc *scan, size Size) {
 func (s *sub) done(e *event.Event, i int64) (cut int64, err error) {
 	g := e.Txn.GTID
 	if e.Kind == event.Begin && s.cut > s.cutAt && !s.cutOf.IsZero() && g != s.cutOf && s.feed.ring.Ordinal(i) == s.cutAt {
-		err := errcode.StateCursorDiverged.Errorf("cursor of %s is inside transaction %s, but the source has %s at that position; "+
-			"fix: read from the server that has the published transactions", s.id, s.cutOf, txnName(e.Txn))
+		var err error = errcode.StateCursorDiverged.Errorf("cursor of %s is inside transaction %s, but the source has %s at that position", s.id, s.cutOf, txnName(e.Txn))
 		if at := s.cursor.Position.ServerUUID; at != e.Txn.ServerUUID && at != "" {
 			err = fmt.Errorf("%w: %w", event.ErrAnotherServer, err)
 		}

@@ -37,8 +37,9 @@ func (c *core) join(f *feed) (bool, error) {
 	if why := m.agrees(i, &f.tail); why == unproven {
 		return false, nil // try again at the next transaction end
 	} else if why != "" {
-		err := errcode.StateCursorDiverged.Errorf("ordinal %d is the transaction end at %s:%d for the catch-up reader, but %s for the main reader; fix: make the source address reach one server, then restart",
-			f.tail.Ordinal, f.tail.Position.File, f.tail.Position.Offset, why)
+		err := errcode.StateCursorDiverged.Errorf("ordinal %d is the transaction end at %s:%d for the catch-up reader, but %s for the main reader",
+			f.tail.Ordinal, f.tail.Position.File, f.tail.Position.Offset, why).
+			WithFix("make the source address reach one server, then restart")
 		if m.tail.Position.ServerUUID != f.tail.Position.ServerUUID {
 			err = fmt.Errorf("%w: %w", event.ErrAnotherServer, err)
 		}

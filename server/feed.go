@@ -71,7 +71,7 @@ func (f *feed) accept(events []*event.Event) (int, error) {
 		return skipped + n, perr
 	}
 	if err != nil {
-		err = errcode.EngineStreamInvalid.Errorf("after %s:%d: %w; fix: report this as a bug", f.tail.Position.File, f.tail.Position.Offset, err)
+		err = errcode.EngineStreamInvalid.Errorf("after %s:%d: %w", f.tail.Position.File, f.tail.Position.Offset, err)
 	}
 	return skipped + n, err
 }
@@ -115,8 +115,7 @@ func (f *feed) skip(e *event.Event) (done bool, rest *event.Event, err error) {
 		}
 		o := f.open
 		if e.Txn.GTID != o.GTID || e.Txn.ServerUUID == o.ServerUUID && (e.Txn.File != o.File || e.Txn.Start != o.Start) {
-			err := errcode.StateCursorDiverged.Errorf("the partly delivered transaction after %s:%d changed (%s, was %s); "+
-				"fix: read from the server that has the published transactions", f.tail.Position.File, f.tail.Position.Offset, txnName(e.Txn), txnName(o))
+			var err error = errcode.StateCursorDiverged.Errorf("the partly delivered transaction after %s:%d changed (%s, was %s)", f.tail.Position.File, f.tail.Position.Offset, txnName(e.Txn), txnName(o))
 			if e.Txn.ServerUUID != o.ServerUUID {
 				err = fmt.Errorf("%w: %w", event.ErrAnotherServer, err)
 			}
@@ -132,7 +131,7 @@ func (f *feed) skip(e *event.Event) (done bool, rest *event.Event, err error) {
 		}
 	case event.End:
 		if e.Ordinal <= last {
-			return false, nil, errcode.StateCursorDiverged.Errorf("transaction %s ends after fewer changes than before; fix: read from the server that has the published transactions", txnName(e.Txn))
+			return false, nil, errcode.StateCursorDiverged.Errorf("transaction %s ends after fewer changes than before", txnName(e.Txn))
 		}
 	}
 	return false, nil, nil
@@ -143,10 +142,10 @@ func (f *feed) checkFraming(events []*event.Event) error {
 	open := f.open != nil
 	for _, e := range events {
 		if e.Txn == nil {
-			return errcode.EngineStreamInvalid.Errorf("%s event at %s:%d without transaction; fix: report this as a bug", e.Kind, e.File, e.Start)
+			return errcode.EngineStreamInvalid.Errorf("%s event at %s:%d without transaction", e.Kind, e.File, e.Start)
 		}
 		if (e.Kind == event.Begin) == open {
-			return errcode.EngineStreamInvalid.Errorf("unexpected %s event at %s:%d (transaction open: %t); fix: report this as a bug", e.Kind, e.File, e.Start, open)
+			return errcode.EngineStreamInvalid.Errorf("unexpected %s event at %s:%d (transaction open: %t)", e.Kind, e.File, e.Start, open)
 		}
 		open = e.Kind != event.End
 	}

@@ -95,9 +95,8 @@ func acrossFiles(a, b string) bool {
 // misplaced is the error of a cursor that does not agree with the stream.
 func misplaced(s *sub, f *feed, why string) error {
 	p := &s.cursor.Position
-	err := errcode.StateCursorDiverged.Errorf("cursor of %s has ordinal %d at %s:%d (GTIDs %q), but %s; "+
-		"the binlog history differs; fix: read from the server that has the published transactions",
-		s.id, s.cursor.Ordinal, p.File, p.Offset, clip(p.GTIDs.String()), why)
+	var err error = errcode.StateCursorDiverged.Errorf("cursor of %s has ordinal %d at %s:%d (GTIDs %q), but %s; "+
+		"the binlog history differs", s.id, s.cursor.Ordinal, p.File, p.Offset, clip(p.GTIDs.String()), why)
 	if at := f.tail.Position.ServerUUID; at != "" && p.ServerUUID != "" && p.ServerUUID != at {
 		err = fmt.Errorf("%w: %w", event.ErrAnotherServer, err)
 	}

@@ -1,19 +1,13 @@
 package sink
 
-// Severities of a Finding.
-const (
-	SeverityError   = "error"   // the sink cannot work
-	SeverityWarning = "warning" // the sink works, with the risk described
-	SeverityInfo    = "info"
-)
+import "github.com/binlogmq/binlogmq/internal/lib/finding"
 
 // Finding is one result of the broker checks in `binlogmq check`.
-type Finding struct {
-	Severity string // SeverityError, SeverityWarning or SeverityInfo
-	What     string // one sentence: what was found
-	Where    string // cluster, broker or topic
-	Remedy   string // the exact command or setting that fixes it; "" if none is needed
+type Finding = finding.Finding
 
-	// Brief is a short form of advice that needs no action, and "" for other findings.
-	Brief string
-}
+// The severities of a Finding.
+const (
+	SeverityInfo    = finding.Info
+	SeverityWarning = finding.Warning
+	SeverityError   = finding.Error
+)

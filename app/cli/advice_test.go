@@ -83,7 +83,7 @@ func TestEveryCodeHasShortAdvice(t *testing.T) {
 			}
 			texts := e.Problem + e.Fix
 			for _, process := range []executor.Process{executor.Reachable, executor.Unreachable, executor.Exited, executor.ExitedOnce} {
-				f := state.Failure{Client: "sink-out", Code: e.Code, Error: errcode.Message{Code: e.Code, Problem: e.Problem, Fix: "remove the cause"}.String(), Transaction: failedTransaction}
+				f := state.Failure{Client: "sink-out", Code: e.Code, Error: e.Code.New(e.Problem).WithFix("remove the cause").Error(), Transaction: failedTransaction}
 				stop, advice := stopOf(t, f, process)
 				if logged := advice.Apply(f.Error); logged != stop.Error || stop.Recommended.Summary == "" {
 					t.Errorf("the log has %q, but recover %+v", logged, stop)

@@ -99,7 +99,7 @@ func (a *app) check(ctx context.Context, options engine.Options, printText func(
 		return err
 	}
 	if report.refused {
-		return configError{errcode.ConfigInvalid.Errorf("%s is not valid; fix: correct the errors in the section configuration", report.path)}
+		return configError{errcode.ConfigInvalid.Errorf("%s is not valid", report.path).WithFix("correct the errors in the section configuration")}
 	}
 	if !report.OK {
 		return errReported
@@ -163,7 +163,7 @@ func counted(n int, noun string) string {
 var severityLabels = map[engine.Severity]string{engine.SeverityInfo: "ok", engine.SeverityWarning: "warn", engine.SeverityError: "ERROR"}
 
 func findingText(f engine.Finding) string {
-	text := errcode.Code(f.Code).Prefix(f.Message)
+	text := f.Summary()
 	if f.Location != "" {
 		text += " [" + f.Location + "]"
 	}

@@ -64,7 +64,7 @@ it back is the same as "sink rewind".
 			return err
 		}
 		if position == config.StartSnapshot {
-			return errcode.CLIUsage.New("--at: snapshot is not a position; fix: use --at latest, then run: binlogmq snapshot start")
+			return errcode.CLIUsage.New("--at: snapshot is not a position").WithFix("use --at latest, then run: binlogmq snapshot start")
 		}
 		reconcile, err := flags.parse()
 		if err != nil {

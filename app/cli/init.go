@@ -96,7 +96,7 @@ func (o *initOptions) setTarget(name string, hasFormat bool) (err error) {
 	case !onKafka && !onPulsar, o.file != "":
 		return errcode.CLIUsage.Errorf("--for needs --kafka, or for postgres --pulsar, and no other sink; for other consumers, see %s", recipe.Guide)
 	case hasFormat && !strings.EqualFold(o.format, format):
-		return errcode.CLIUsage.Errorf("--for %s needs the format %s; fix: remove --format", o.target, format)
+		return errcode.CLIUsage.Errorf("--for %s needs the format %s", o.target, format).WithFix("remove --format")
 	}
 	o.format = format
 	o.mirror = true
@@ -105,7 +105,7 @@ func (o *initOptions) setTarget(name string, hasFormat bool) (err error) {
 
 func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	if _, err := os.Lstat(a.configPath); err == nil && !o.force {
-		return errcode.CLIFileExists.Errorf("%s already exists; fix: choose another path with --config, or pass --force", a.configPath)
+		return errcode.CLIFileExists.Errorf("%s already exists", a.configPath)
 	}
 	interactive := o.url == ""
 	if interactive {

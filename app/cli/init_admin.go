@@ -40,7 +40,7 @@ func defaultListener(path string) (string, error) {
 			return address, l.Close()
 		}
 	}
-	return "", fmt.Errorf("found no free port for the admin listener: %w; fix: pass --admin HOST:PORT, or --admin off", err)
+	return "", errcode.Errorf("found no free port for the admin listener: %w", err).WithFix("pass --admin HOST:PORT, or --admin off")
 }
 
 // loopbackListener returns the loopback listener of an existing configuration, or "".
@@ -81,7 +81,7 @@ func ensureToken(path string) (created bool, err error) {
 
 func checkExistingToken(path string) error {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o077 != 0 {
-		return errcode.CLIFileExists.Errorf("%s exists, but is not a private file; fix: delete it to get a new token, or keep it with chmod 600", path)
+		return errcode.CLIFileExists.Errorf("%s exists, but is not a private file", path).WithFix("delete it to get a new token, or keep it with chmod 600")
 	}
 	_, err := credential.ReadFile("admin.token_file", path)
 	return err

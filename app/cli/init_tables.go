@@ -46,7 +46,7 @@ func (a *app) chooseTables(ctx context.Context, o *initOptions, cfg *config.Conf
 			return nil
 		}
 	}
-	return errcode.ConfigTablesRequired.Errorf("%s; fix: list what to publish with --tables, or for all pass --tables '%s'", problem, all)
+	return errcode.ConfigTablesRequired.New(problem).WithFixf("list what to publish with --tables, or for all pass --tables '%s'", all)
 }
 
 // askSource gives a question one attempt, with the password that the file will use.

@@ -78,8 +78,9 @@ func (a *app) migrate(ctx context.Context, in migrate.Input, paths []string, off
 		return configError{err}
 	} else if err != nil {
 		// The advice ends with the flag, so complete it to a command.
-		if problem, flag, found := strings.Cut(err.Error(), "with: --ignore "); found {
-			return errcode.MigrateUnsupported.Errorf("%swith: %s --ignore %s", codeTag.ReplaceAllString(problem, ""), migrateCommandLine(in, paths, offsets), flag)
+		m := errcode.Flatten(err)
+		if advice, flag, found := strings.Cut(m.Fix, "with: --ignore "); found {
+			return m.WithFixf("%swith: %s --ignore %s", advice, migrateCommandLine(in, paths, offsets), flag)
 		}
 		return err
 	}
@@ -141,7 +142,7 @@ func (a *app) readInput(ctx context.Context, path string, limit int64) (migrate.
 	case ctx.Err() != nil:
 		return migrate.File{}, err
 	case errcode.Of(err) == "":
-		err = errcode.MigrateUnreadable.Errorf("%w; fix: pass the path of a readable file", err)
+		err = errcode.MigrateUnreadable.Errorf("%w", err).WithFix("pass the path of a readable file")
 	}
 	return migrate.File{}, configError{err}
 }

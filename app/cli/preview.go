@@ -51,7 +51,7 @@ binlogmq is running.`,
 				return errcode.CLIUsage.New("--partitions must be positive")
 			}
 			if view.schemas && view.headers {
-				return errcode.CLIUsage.New("--schemas prints no messages; fix: remove it or --headers")
+				return errcode.CLIUsage.New("--schemas prints no messages").WithFix("remove it or --headers")
 			}
 			return a.preview(cmd.Context(), sink, view, opts)
 		},
@@ -94,7 +94,7 @@ func (a *app) preview(ctx context.Context, sink string, view previewView, opts o
 		}))
 	}
 	if err = errors.Join(results...); err == nil && !shown {
-		err = errors.New("no published table matches; fix: correct --tables, or list the tables with: binlogmq check --verbose")
+		err = errcode.New("no published table matches").WithFix("correct --tables, or list the tables with: binlogmq check --verbose")
 	}
 	return err
 }

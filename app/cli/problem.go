@@ -119,11 +119,11 @@ func (a *app) errorOf(text, destination, sink string) string {
 		return withoutSubject(text, destination, sink)
 	}
 	name := "destination " + destination
-	problem, _ := errcode.Split(text) // the fix gets another line
-	if text == "" || strings.Contains(problem, name) {
+	m := errcode.Parse(text)
+	if text == "" || strings.Contains(m.Problem, name) { // the fix gets another line
 		return text
 	}
-	return errcode.Parse(text).Code.Prefix(name + ": " + text)
+	return m.Code.Prefix(name + ": " + text)
 }
 
 // withoutSubject removes from an error the names that its heading shows. sink may be "".
@@ -137,5 +137,5 @@ func withoutSubject(text, destination, sink string) string {
 		}
 	}
 	m.Problem = strings.NewReplacer(" ("+name+")", "", "("+name+", ", "(").Replace(m.Problem)
-	return m.String()
+	return m.Error()
 }

@@ -19,7 +19,7 @@ func (a *app) confirm(ctx context.Context) error {
 		return nil
 	}
 	if answer, err := a.ask(ctx, "Type yes to continue", ""); err != nil || !strings.EqualFold(answer, "yes") {
-		return errcode.CLINotConfirmed.New("not confirmed, so nothing was changed; fix: type yes, or pass --yes")
+		return errcode.CLINotConfirmed.New("not confirmed, so nothing was changed")
 	}
 	return nil
 }

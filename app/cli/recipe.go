@@ -115,7 +115,7 @@ func sinkFor(target recipe.Target, candidates []selectedSink) (selectedSink, err
 		}
 	}
 	if len(fitting) != 1 {
-		return selectedSink{}, errcode.CLIUsage.Errorf("%d sinks fit the target %s; fix: pass one of: %s", len(fitting), target, strings.Join(choices, ", "))
+		return selectedSink{}, errcode.CLIUsage.Errorf("%d sinks fit the target %s", len(fitting), target).WithFixf("pass one of: %s", strings.Join(choices, ", "))
 	}
 	return fitting[0], nil
 }

@@ -231,9 +231,9 @@ func (r *recoverRun) apply(ctx context.Context, destinations []*config.Destinati
 	}
 	switch {
 	case len(chosen) == 0 && r.at != "" && len(r.output.Stops) > 0:
-		return false, errcode.ControlChoiceInvalid.Errorf("no stop at %q offers the choice %q; fix: use one of the listed commands", r.at, name)
+		return false, errcode.ControlChoiceInvalid.Errorf("no stop at %q offers the choice %q", r.at, name).WithFix("use one of the listed commands")
 	case len(chosen) == 0 && r.choice != "" && len(r.output.Stops) > 0:
-		return false, errcode.ControlChoiceInvalid.Errorf("no stop offers the choice %q; fix: use one of the listed choices", r.choice)
+		return false, errcode.ControlChoiceInvalid.Errorf("no stop offers the choice %q", r.choice).WithFix("use one of the listed choices")
 	case len(chosen) == 0:
 		return false, nil
 	}

@@ -64,7 +64,7 @@ func newBlockage(destination, sink, text, configPath string) blockage {
 	if m.Command == "" { // otherwise it has stopped since the stops were listed
 		m = errcode.Parse(executor.WhileRetrying(configPath, m.Code).Apply(text))
 	}
-	return blockage{destination, sink, m.Code, m.String(), admin.Action{Summary: m.Fix, Command: m.Command}}
+	return blockage{destination, sink, m.Code, m.Error(), admin.Action{Summary: m.Fix, Command: m.Command}}
 }
 
 func (b blockage) followsFrom(s admin.Stop) bool {

@@ -38,8 +38,7 @@ func (r *recoverRun) showStop(s admin.Stop, chosen string) {
 		return slices.IndexFunc(s.Choices, func(c admin.Choice) bool { return c.Name == name })
 	}
 	if i := index(chosen); i >= 0 && (r.at == "" || r.at == s.Transaction) {
-		problem, _ := errcode.Split(s.Error)
-		r.printUnder(heading, problem)
+		r.printUnder(heading, errcode.Parse(s.Error).Summary())
 		r.describeChoice(s.Choices[i])
 		return
 	}

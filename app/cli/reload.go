@@ -118,7 +118,7 @@ func (a *app) showReloadWarning(text, configPath string) {
 		m.Fix = "list the steps with: " + errcode.Command("check --verbose", configPath)
 	}
 	var problem strings.Builder
-	writeWrapped(&problem, "  ", "warning: "+withoutControls(m.Code.Prefix(m.Problem)))
+	writeWrapped(&problem, "  ", "warning: "+withoutControls(m.Summary()))
 	a.printf("%s", strings.TrimSpace(problem.String()))
 	if m.Fix != "" {
 		writeProse(a.out, "  ", "Fix: "+withoutControls(m.Hint()))

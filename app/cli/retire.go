@@ -30,7 +30,7 @@ will delete, and asks. If it is interrupted, run it again.`,
 	a.yesFlag(cmd)
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
 		if *sink == "" && cmd.Flag("sink").Changed { // an unset shell variable must not select everything
-			return errcode.CLIUsage.New("--sink is empty; fix: name a sink, or omit the flag to retire the whole destination")
+			return errcode.CLIUsage.New("--sink is empty").WithFix("name a sink, or omit the flag to retire the whole destination")
 		}
 		key := fmt.Sprintf("destinations[%d].sinks", slices.Index(destinationNames(o.Config), d.Name))
 		if i := slices.Index(sinkNames(d), *sink); i >= 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/engine"
 	"github.com/binlogmq/binlogmq/internal/lib/cores"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 func (a *app) runCommand() *cobra.Command {
@@ -85,7 +86,7 @@ func (a *app) run(ctx context.Context, cfg *config.Config, reload func() (*confi
 		log = log.With("published_rows", totals.PublishedRows, "repaired_rows", totals.RepairedRows, "deleted_keys", totals.DeletedKeys)
 	}
 	if err != nil {
-		log.Error("binlogmq stopped", "error", strings.ReplaceAll(err.Error(), "\n", "; "))
+		log.Error("binlogmq stopped", "error", errcode.Line(err))
 		return errReported
 	}
 	log.Info("binlogmq stopped")

@@ -77,7 +77,7 @@ func (narrow) SaveDocument(context.Context, string, string, []byte) error {
 func TestHistoryStoreTooSmall(t *testing.T) {
 	err := (&state.HistoryStore{Store: narrow{}, Name: "shop"}).Save(t.Context(), []byte("{}"))
 	var stop *connector.StopError
-	if !errors.As(err, &stop) || stop.Destination != "shop" || stop.Remedy == "" || !errors.Is(err, schema.ErrTooLarge) {
+	if !errors.As(err, &stop) || stop.Destination != "shop" || stop.Fix == "" || !errors.Is(err, schema.ErrTooLarge) {
 		t.Error(err)
 	}
 }

@@ -49,7 +49,7 @@ snapshot runs at the next start.`,
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
 		request := admin.SnapshotOrder{Tables: tablefilter.SplitList(*tables), Sinks: tablefilter.SplitList(*sinks), Where: map[string]string{}}
 		if *tables != "" && len(request.Tables) == 0 {
-			return errcode.CLIUsage.New("--tables names no table; fix: name some, or omit the flag for all")
+			return errcode.CLIUsage.New("--tables names no table").WithFix("name some, or omit the flag for all")
 		}
 		for _, text := range *conditions {
 			table, condition, ok := strings.Cut(text, "=")

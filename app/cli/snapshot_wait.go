@@ -27,7 +27,8 @@ const (
 // waitForSnapshot shows progress on stderr and prints the result.
 func (a *app) waitForSnapshot(ctx context.Context, o *operator.Operator, d *config.Destination, id string, target operator.Target) error {
 	if !target.Running {
-		return errcode.CLIAdminUnreachable.Errorf("snapshot %s is queued, but no process runs destination %s; fix: start binlogmq, then follow it with: binlogmq snapshot status", id, d.Name)
+		return errcode.CLIAdminUnreachable.Errorf("snapshot %s is queued, but no process runs destination %s", id, d.Name).
+			WithFix("start binlogmq, then follow it with: binlogmq snapshot status")
 	}
 	if !a.json {
 		a.printf("snapshot %s requested (%s)", id, targetText(target))
@@ -56,7 +57,7 @@ func (a *app) waitForSnapshot(ctx context.Context, o *operator.Operator, d *conf
 		return errReported
 	}
 	if err == nil && result.Tables == 0 {
-		return errcode.CLIUsage.New("the snapshot matched no table; fix: correct --tables, or list the tables with: binlogmq check --verbose")
+		return errcode.CLIUsage.New("the snapshot matched no table").WithFix("correct --tables, or list the tables with: binlogmq check --verbose")
 	}
 	return err
 }

@@ -217,14 +217,14 @@ func sinkStateText(s *admin.Sink, now time.Time) string {
 
 // printProblem prints the current error, or else the last one.
 func (a *app) printProblem(subject, current string, last admin.PastError, now time.Time) {
-	if problem, fix := errcode.Split(withoutControls(current)); current != "" && a.outIsTerminal {
+	if m := errcode.Parse(withoutControls(current)); current != "" && a.outIsTerminal {
 		writeProblem(a.out, "  ", subject+"ERROR", current)
 	} else if current != "" {
-		a.field("ERROR", subject+problem)
-		a.field("  fix", fix)
+		a.field("ERROR", subject+m.Summary())
+		a.field("  fix", m.Hint())
 	} else if last.Error != "" {
-		problem, _ = errcode.Split(withoutControls(last.Error))
-		problem = cmp.Or(string(errcode.Parse(problem).Code), problem) // it is over, and the log has the rest
+		m = errcode.Parse(withoutControls(last.Error))
+		problem := cmp.Or(string(m.Code), m.Problem) // it is over, and the log has the rest
 		a.field("last error", fmt.Sprintf("%s ago: %s%s", secondsText(now.Sub(last.Time).Seconds()), subject, problem))
 	}
 }

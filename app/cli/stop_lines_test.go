@@ -69,8 +69,7 @@ func TestWordingOfStopsIsShort(t *testing.T) {
 		if !streamPackages.MatchString(location) || withoutStops.MatchString(location) || !isProse(text) {
 			continue
 		}
-		problem, fix := errcode.Split(commandInLine.ReplaceAllString(text, ""))
-		if max(len(problem), len(fix)) > maxStopWording {
+		if len(commandInLine.ReplaceAllString(text, "")) > maxStopWording {
 			t.Errorf("%s: too long: %s", location, text)
 		}
 	}

@@ -14,7 +14,8 @@ func cutTopicCommands(warning string) (problem, commands string) {
 	if !strings.Contains(warning, errcode.MirrorTopicSettings.Tag()) {
 		return warning, ""
 	}
-	return errcode.Split(warning)
+	m := errcode.Parse(warning)
+	return m.Summary(), m.Hint()
 }
 
 // writeCommands prints a block that can be pasted, so its lines have no label and are never wrapped.

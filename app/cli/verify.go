@@ -87,9 +87,9 @@ func (a *app) checkVerifyFlags(opts *verify.Options) error {
 	case opts.Limit < 0, opts.Limit > 0 && !opts.Rehearse:
 		return errcode.CLIUsage.New("--limit must be positive, and needs --rehearse")
 	case opts.Rehearse && (opts.Repair || opts.Strict || len(opts.Key) > 0):
-		return errcode.CLIUsage.New("--rehearse only compares whole tables; fix: leave out --repair, --strict and --key")
+		return errcode.CLIUsage.New("--rehearse only compares whole tables").WithFix("leave out --repair, --strict and --key")
 	case len(opts.Key) > 0 && (opts.Repair || opts.DeleteExtra):
-		return errcode.CLIUsage.New("--key does not repair; fix: leave out --key to repair the whole table")
+		return errcode.CLIUsage.New("--key does not repair").WithFix("leave out --key to repair the whole table")
 	case len(opts.Key) > 0 && len(opts.Tables) == 0:
 		return errcode.CLIUsage.New("--key needs --tables, as in: binlogmq verify --tables shop.orders --key 42")
 	case opts.DeleteExtra && !opts.Repair:
@@ -137,16 +137,17 @@ func (a *app) verify(ctx context.Context, o *operator.Operator, sink string, opt
 		}
 	}
 	if len(all) == 0 {
-		return errcode.CLIUsage.New("no published table matches; fix: correct --tables, or list the tables with: binlogmq check --verbose")
+		return errcode.CLIUsage.New("no published table matches").WithFix("correct --tables, or list the tables with: binlogmq check --verbose")
 	}
 	totals := sumResults(all)
 	switch unmatched := unmatchedPatterns(opts.Tables, all); {
 	case totals.failed > 0 || totals.Differences() > 0 || opts.Strict && totals.Unknown > 0:
 		err = errReported
 	case totals.compared > 0 && len(unmatched) > 0:
-		err = errcode.CLIUsage.Errorf("--tables: no published table matches %s; fix: correct it, or list the tables with: binlogmq check --verbose", strings.Join(unmatched, ", "))
+		err = errcode.CLIUsage.Errorf("--tables: no published table matches %s", strings.Join(unmatched, ", ")).
+			WithFix("correct it, or list the tables with: binlogmq check --verbose")
 	case totals.compared == 0 || totals.refusedTables > 0 && len(opts.Tables) > 0:
-		err = configError{errcode.VerifyNotComparable.New("a requested table or sink cannot be compared; fix: follow the advice in the report")}
+		err = configError{errcode.VerifyNotComparable.New("a requested table or sink cannot be compared").WithFix("follow the advice in the report")}
 	}
 	if a.json {
 		return errors.Join(err, printer.json(all, err == nil))

@@ -56,7 +56,8 @@ func (a *app) rehearse(ctx context.Context, o *operator.Operator, targets []sele
 	case counts[verify.Different]+counts[verify.NotVerified] > 0:
 		err = errReported
 	case len(all) == 0 || len(unmatched) > 0:
-		err = errcode.CLIUsage.Errorf("no published table matches %s; fix: correct --tables, or list the tables with: binlogmq check --verbose", cmp.Or(strings.Join(unmatched, ", "), "the file"))
+		err = errcode.CLIUsage.Errorf("no published table matches %s", cmp.Or(strings.Join(unmatched, ", "), "the file")).
+			WithFix("correct --tables, or list the tables with: binlogmq check --verbose")
 	case counts[verify.Same] == 0: // empty tables are no evidence
 		err = errReported
 	}

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"cmp"
-	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -55,7 +54,7 @@ func (t *translator) translateCanal(files []optionFile, overrides optionFile) er
 		}
 	}
 	if len(instances) == 0 {
-		return errors.New(canalAddress + " is missing; fix: also pass the instance.properties of each destination")
+		return errcode.New(canalAddress + " is missing").WithFix("also pass the instance.properties of each destination")
 	}
 	var names []string
 	for _, instance := range instances {

@@ -1,10 +1,11 @@
 package migrate
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Canal and Debezium Server read each option from a variable before they look in their files.
@@ -87,7 +88,7 @@ func (t *translator) useServer(services []container, files []optionFile) ([]opti
 	c := t.container
 	// As with Maxwell, a source that cannot be read is an error, because it may hold the filter.
 	if c.service.incomplete {
-		return nil, fmt.Errorf("%s: %s: env_file and extends are not read; fix: %s", c.file, c.name, adviceResolve)
+		return nil, errcode.Errorf("%s: %s: env_file and extends are not read", c.file, c.name).WithFix(adviceResolve)
 	}
 	if files != nil {
 		return files, nil
@@ -96,7 +97,7 @@ func (t *translator) useServer(services []container, files []optionFile) ([]opti
 	if c.server[canalAddress] != nil {
 		options = slices.DeleteFunc(mapOptions(canalImageDefaults), func(o *option) bool { return c.server[o.key] != nil })
 	} else if c.server["debezium.source.database.hostname"] == nil {
-		return nil, fmt.Errorf("%s: the variables of %s name no MySQL server; fix: also pass its properties files", c.file, c.name)
+		return nil, errcode.Errorf("%s: the variables of %s name no MySQL server", c.file, c.name).WithFix("also pass its properties files")
 	}
 	if path := serverConfig.FindString(c.service.volumes + " " + c.service.configs); path != "" {
 		options = append(options, newOption("volumes", path))

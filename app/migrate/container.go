@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // container is the process in which the original tool runs, as a Compose file, a script or a Strimzi resource describes it.
@@ -74,7 +76,7 @@ func (t *translator) readFiles() (files []optionFile, err error) {
 		for _, c := range parsed.containers {
 			c.file = f.Name
 			if base := services[c.name]; c.overrides(base) {
-				return nil, fmt.Errorf("%s and %s both set the service %s, and are not merged; fix: %s", base.file, c.file, c.name, adviceResolve)
+				return nil, errcode.Errorf("%s and %s both set the service %s, and are not merged", base.file, c.file, c.name).WithFix(adviceResolve)
 			}
 			services[c.name] = c
 			switch {
@@ -95,7 +97,7 @@ func (t *translator) readFiles() (files []optionFile, err error) {
 	case workers == nil && maxwells == nil && !inServer:
 		return files, nil
 	case slices.ContainsFunc(files, func(f optionFile) bool { return strings.HasSuffix(f.name, ".env") }):
-		return nil, errors.New("an environment file is not read; fix: " + adviceResolve)
+		return nil, errcode.New("an environment file is not read").WithFix(adviceResolve)
 	case inServer:
 		files, err = t.useServer(servers, files)
 	case connector.options == nil:
@@ -146,7 +148,7 @@ func (t *translator) chooseWorker(workers []container, connector inputFile) ([]*
 	if i := slices.IndexFunc(workers, func(c container) bool { return !maps.Equal(c.producerSettings(), settings) }); i >= 0 {
 		problem := fmt.Sprintf("%s: the workers %s and %s have different settings", workers[i].file, first.name, workers[i].name)
 		if !ownFile(first) {
-			return nil, errors.New(problem + "; fix: pass a file with only the connector's worker")
+			return nil, errcode.New(problem).WithFix("pass a file with only the connector's worker")
 		}
 		t.warn("%s, so neither is used", problem)
 		return nil, nil
@@ -171,7 +173,7 @@ func (c container) producerSettings() map[string]string {
 // chooseMaxwell returns the options that a service adds to Maxwell's files.
 func (t *translator) chooseMaxwell(services []container, files []optionFile) ([]*option, error) {
 	if len(services) == 0 {
-		return nil, errors.New("the input has a Kafka Connect worker, but no MySQL connector; fix: also pass the connector's file")
+		return nil, errcode.New("the input has a Kafka Connect worker, but no MySQL connector").WithFix("also pass the connector's file")
 	}
 	if err := t.chooseService("Maxwell services", services); err != nil {
 		return nil, err

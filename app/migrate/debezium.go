@@ -1,8 +1,6 @@
 package migrate
 
 import (
-	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -49,8 +47,9 @@ func (t *translator) translateDebezium(files []optionFile, overrides optionFile)
 		return err
 	}
 	if class := t.take("source", "connector.class").or("MySql"); !mysqlConnector.MatchString(class) {
-		return errcode.MigrateUnsupported.Errorf("connector.class is %q; fix: pass a configuration of Debezium's MySQL or MariaDB connector; "+
-			"if the class only delegates to that, pass --set connector.class=io.debezium.connector.mysql.MySqlConnector", class)
+		return errcode.MigrateUnsupported.Errorf("connector.class is %q", class).
+			WithFix("pass a configuration of Debezium's MySQL or MariaDB connector; " +
+				"if the class only delegates to that, pass --set connector.class=io.debezium.connector.mysql.MySqlConnector")
 	}
 	t.apply(unnecessary("comment_* comment.* _* #* //*", "a comment"))
 	d := &debezium{translator: t}
@@ -62,7 +61,7 @@ func (t *translator) translateDebezium(files []optionFile, overrides optionFile)
 	d.prefix = d.takePrefix()
 	d.delimiter = t.take("topic", "topic.delimiter").or(".")
 	if d.prefix == "" || t.peek("database.hostname").value == "" {
-		return errors.New("database.hostname and topic.prefix (1.x: database.server.name) are required; fix: add them with --set OPTION=VALUE")
+		return errcode.New("database.hostname and topic.prefix (1.x: database.server.name) are required").WithFix("add them with --set OPTION=VALUE")
 	}
 	t.addDestination(t.takeRaw("name", "name").or(d.prefix))
 	d.translateSource()
@@ -120,7 +119,7 @@ func (t *translator) useConnector(files []optionFile, overrides optionFile) erro
 		if !f.has(debeziumKeys) {
 			worker.options = append(worker.options, f.options...)
 		} else if connector.options != nil {
-			return fmt.Errorf("%s and %s are both connectors; fix: migrate them one at a time", connector.name, f.name)
+			return errcode.Errorf("%s and %s are both connectors", connector.name, f.name).WithFix("migrate them one at a time")
 		} else {
 			connector = f
 		}

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/text/transform"
 	"gopkg.in/yaml.v3"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
 )
 
@@ -127,7 +128,7 @@ func parseYAML(text string) (documents []any, err error) {
 		if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
-			return nil, fmt.Errorf("%w; fix: check the quotes, indent with spaces, and remove any text around the YAML", err)
+			return nil, errcode.Errorf("%w", err).WithFix("check the quotes, indent with spaces, and remove any text around the YAML")
 		}
 		if err := checkYAML(&root, 0, &cost); err != nil {
 			return nil, err
@@ -177,7 +178,7 @@ func extractJSON(text string) (objects []any, err error) {
 				strict = strict[:syntax.Offset]
 			}
 			line := 1 + strings.Count(text[:start], "\n") + bytes.Count(strict, []byte("\n"))
-			return nil, fmt.Errorf("line %d: invalid JSON: %w; fix: check the commas, double quotes and backslashes", line, err)
+			return nil, errcode.Errorf("line %d: invalid JSON: %w", line, err).WithFix("check the commas, double quotes and backslashes")
 		}
 	}
 }
@@ -259,8 +260,8 @@ func findConnectors(value any, parent map[string]any, outer connector) (found []
 
 func chooseConnector(found []connector, name string) (connector, error) {
 	if len(found) == 0 {
-		return connector{}, errors.New("no MySQL connector, Connect worker, or service of Maxwell, Canal or Debezium Server found; " +
-			"fix: pass a file with connector.class, or a properties file of Maxwell or Canal; for a Compose override file, " + adviceResolve)
+		return connector{}, errcode.New("no MySQL connector, Connect worker, or service of Maxwell, Canal or Debezium Server found").
+			WithFix("pass a file with connector.class, or a properties file of Maxwell or Canal; for a Compose override file, " + adviceResolve)
 	}
 	var names []string
 	for _, c := range found {
@@ -278,7 +279,7 @@ func chooseName(kind string, names []string, name string) (int, error) {
 	if i := slices.Index(names, name); i >= 0 && name != "" {
 		return i, nil
 	}
-	return 0, fmt.Errorf("the file has the %s %q; fix: choose one with --connector", kind, names)
+	return 0, errcode.Errorf("the file has the %s %q", kind, names).WithFix("choose one with --connector")
 }
 
 func mapOptions(values map[string]any) (options []*option) {

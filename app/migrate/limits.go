@@ -1,8 +1,6 @@
 package migrate
 
 import (
-	"fmt"
-
 	"gopkg.in/yaml.v3"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -31,8 +29,8 @@ const (
 	stepsPerExpansion = 20_000 // that may reach maxShapes
 )
 
-var errTooComplex = errcode.ConfigFileTooLarge.New("the input has too many options, patterns or transforms to translate; " +
-	"fix: replace long lists of tables with wildcards, or migrate fewer instances at a time")
+var errTooComplex = errcode.ConfigFileTooLarge.New("the input has too many options, patterns or transforms to translate").
+	WithFix("replace long lists of tables with wildcards, or migrate fewer instances at a time")
 
 // spend charges the budget and reports whether the work may be done. Once it
 // returns false, the translation's result is discarded.
@@ -50,7 +48,7 @@ func checkYAML(n *yaml.Node, depth int, total *int) error {
 		*total += len(n.Content) * len(n.Content) / 256
 	}
 	if *total > maxYAMLCost || depth > maxYAMLDepth {
-		return errcode.ConfigFileTooLarge.Errorf("line %d: too many keys, aliases or nested values; fix: pass only the connector's resource", n.Line)
+		return errcode.ConfigFileTooLarge.Errorf("line %d: too many keys, aliases or nested values", n.Line).WithFix("pass only the connector's resource")
 	}
 	if n.Kind == yaml.AliasNode {
 		return checkYAML(n.Alias, depth+1, total)
@@ -59,7 +57,7 @@ func checkYAML(n *yaml.Node, depth int, total *int) error {
 	for i, child := range n.Content {
 		if n.Kind == yaml.MappingNode && i%2 == 0 {
 			if first := lines[child.Value]; first != 0 {
-				return fmt.Errorf("line %d: duplicate key, also on line %d; fix: remove one", child.Line, first)
+				return errcode.Errorf("line %d: duplicate key, also on line %d", child.Line, first).WithFix("remove one")
 			}
 			lines[child.Value] = child.Line
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 func (t *translator) translateMaxwell() error {
@@ -36,7 +38,7 @@ func (t *translator) translateMaxwell() error {
 // translateMaxwellService is translateMaxwell for a service that came without a properties file.
 func (t *translator) translateMaxwellService() error {
 	if !t.mentions("host") && !t.mentions("replication_host") && !t.mentions("config") {
-		return fmt.Errorf("%s: %s names no MySQL host; fix: also pass Maxwell's config.properties, or add --set host=HOST", t.container.file, t.container.name)
+		return errcode.Errorf("%s: %s names no MySQL host", t.container.file, t.container.name).WithFix("also pass Maxwell's config.properties, or add --set host=HOST")
 	}
 	t.apply(rejected("config", "Maxwell reads more options from this file; pass it as a second file"))
 	return t.translateMaxwell()

@@ -3,11 +3,11 @@ package migrate
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 var (
@@ -78,7 +78,7 @@ func (s *service) runsMaxwell() bool {
 	return hiddenInScript || s.maxwellCommand() != nil
 }
 
-var errMaxwellVariables = errors.New("some of Maxwell's options are in variables that this file does not set; fix: " + adviceResolve)
+var errMaxwellVariables = errcode.New("some of Maxwell's options are in variables that this file does not set").WithFix(adviceResolve)
 
 // maxwellOptions returns the options of the environment and the command line,
 // which override those of the files. Any source that it cannot read is an
@@ -86,7 +86,7 @@ var errMaxwellVariables = errors.New("some of Maxwell's options are in variables
 func (s *service) maxwellOptions(files []optionFile) ([]*option, error) {
 	command := s.maxwellCommand()
 	if command == nil {
-		return nil, errors.New("the command does not run bin/maxwell itself; fix: put Maxwell's options in a properties file, and pass only that")
+		return nil, errcode.New("the command does not run bin/maxwell itself").WithFix("put Maxwell's options in a properties file, and pass only that")
 	}
 	words, err := s.expandWords(command[1:])
 	if err != nil {
@@ -184,7 +184,7 @@ func parseArguments(words []string) (options []*option, err error) {
 		case strings.HasPrefix(word, "$"):
 			return nil, errMaxwellVariables
 		default: // the word may be part of a password
-			return nil, fmt.Errorf("unexpected argument after %s; fix: put quotes around a value with spaces", previous)
+			return nil, errcode.Errorf("unexpected argument after %s", previous).WithFix("put quotes around a value with spaces")
 		}
 	}
 	return options, nil
@@ -210,7 +210,7 @@ func (s *service) variableOptions(variable, prefix *option) ([]*option, error) {
 		decoder := json.NewDecoder(strings.NewReader(s.environment[variable.value]))
 		decoder.UseNumber()
 		if decoder.Decode(&values) != nil || values == nil {
-			return nil, errors.New("the variable that env_config names has no JSON object; fix: " + adviceResolve)
+			return nil, errcode.New("the variable that env_config names has no JSON object").WithFix(adviceResolve)
 		}
 	}
 	for name, value := range s.environment {

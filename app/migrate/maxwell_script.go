@@ -1,20 +1,21 @@
 package migrate
 
 import (
-	"errors"
 	"fmt"
 	"path"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // maxScriptRuns bounds the commands that are compared with each other, and listed in an error.
 const maxScriptRuns = 100
 
-var errScriptVariables = errors.New("some of Maxwell's options are in variables whose values the script does not show; " +
-	"fix: write those options on the command line in a copy of the script")
+var errScriptVariables = errcode.New("some of Maxwell's options are in variables whose values the script does not show").
+	WithFix("write those options on the command line in a copy of the script")
 
 // scriptContainers returns the different commands of a shell script that run Maxwell.
 // It returns nil for other text, such as a properties file.
@@ -33,8 +34,8 @@ func scriptContainers(text string) (found []container, err error) {
 			continue
 		}
 		if i+1 < len(commands) && commands[i+1].hasStrayOptions() {
-			return nil, fmt.Errorf("line %d: an option follows the end of Maxwell's command; "+
-				"fix: end each earlier line of the command with a backslash, remove comments between them, and quote values with ; or &", commands[i+1].line)
+			return nil, errcode.Errorf("line %d: an option follows the end of Maxwell's command", commands[i+1].line).
+				WithFix("end each earlier line of the command with a backslash, remove comments between them, and quote values with ; or &")
 		}
 		if slices.ContainsFunc(found, func(c container) bool { return reflect.DeepEqual(c.service, s) }) {
 			continue // as in the start and restart of an init script

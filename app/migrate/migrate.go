@@ -108,7 +108,7 @@ func Translate(in Input) (Result, error) {
 	}
 	if err != nil {
 		problem := unprintedLocation.ReplaceAllString(err.Error(), "")
-		return t.result, errcode.MigrateUnsupported.Errorf("the translated configuration is invalid: %s; fix: correct the original option with --set", problem)
+		return t.result, errcode.MigrateUnsupported.Errorf("the translated configuration is invalid: %s", problem).WithFix("correct the original option with --set")
 	}
 	t.result.Config = text
 	return t.result, nil
@@ -143,7 +143,7 @@ func (t *translator) refusal() error {
 	case !essential:
 		advice += ", or accept different messages with: --ignore " + errcode.ShellWord(strings.Join(slices.Concat(t.in.Ignore, fatal), ","))
 	}
-	return errcode.MigrateUnsupported.Errorf("cannot migrate %s; fix: %s", strings.Join(fatal, ", "), advice)
+	return errcode.MigrateUnsupported.Errorf("cannot migrate %s", strings.Join(fatal, ", ")).WithFix(advice)
 }
 
 // translate detects the original tool, fills t.root and returns the tool's name.
@@ -192,8 +192,8 @@ func (t *translator) translate() (string, error) {
 		}
 		return "Maxwell", t.translateMaxwell()
 	}
-	return "", errcode.MigrateUnreadable.New("the input has no options of Debezium, Maxwell or Canal; " +
-		"fix: pass a connector's JSON, YAML or properties file, Maxwell's config.properties or start script, or canal.properties")
+	return "", errcode.MigrateUnreadable.New("the input has no options of Debezium, Maxwell or Canal").
+		WithFix("pass a connector's JSON, YAML or properties file, Maxwell's config.properties or start script, or canal.properties")
 }
 
 // AdminListen is the address of the admin listener in every translated configuration.

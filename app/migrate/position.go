@@ -3,12 +3,11 @@ package migrate
 import (
 	"encoding/csv"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
 )
 
@@ -49,10 +48,11 @@ func (d *debezium) savedPosition(text string) (string, error) {
 		}
 	}
 	if last == nil {
-		return "", fmt.Errorf("no offset for the server %q; fix: pass the response of GET /connectors/NAME/offsets, the offsets topic with its keys, or the offsets file", d.prefix)
+		return "", errcode.Errorf("no offset for the server %q", d.prefix).
+			WithFix("pass the response of GET /connectors/NAME/offsets, the offsets topic with its keys, or the offsets file")
 	}
 	if !slices.Contains([]string{"", "false", "incremental"}, strings.ToLower(optionText(last["snapshot"]))) && optionText(last["snapshot_completed"]) != "true" {
-		return "", errors.New("the connector has not finished its snapshot; fix: let it finish, or omit --offsets to take a new snapshot")
+		return "", errcode.New("the connector has not finished its snapshot").WithFix("let it finish, or omit --offsets to take a new snapshot")
 	}
 	if last["incremental_snapshot_collections"] != nil {
 		d.warn("an incremental snapshot is unfinished; repeat it with binlogmq snapshot start")
@@ -71,11 +71,11 @@ func maxwellPosition(text, client string) (string, error) {
 	})
 	switch len(rows) {
 	case 0:
-		return "", fmt.Errorf("no position for the client_id %q; fix: pass the output of SELECT * FROM maxwell.positions, with column names", client)
+		return "", errcode.Errorf("no position for the client_id %q", client).WithFix("pass the output of SELECT * FROM maxwell.positions, with column names")
 	case 1:
 		return startPosition(rows[0]["gtid_set"], rows[0]["binlog_file"], rows[0]["binlog_position"]), nil
 	}
-	return "", fmt.Errorf("the client_id %q has positions on %d servers; fix: pass only the row with the source's server_id", client, len(rows))
+	return "", errcode.Errorf("the client_id %q has positions on %d servers", client, len(rows)).WithFix("pass only the row with the source's server_id")
 }
 
 var (

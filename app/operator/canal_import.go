@@ -47,7 +47,7 @@ func (o *Operator) ImportCanal(ctx context.Context, d *config.Destination, from 
 		clients, err = pickClients(clients, from.Clients, origin)
 	}
 	if err == nil && from.Sink != "" && len(clients) > 1 {
-		err = fmt.Errorf("%s has cursors of %d clients; fix: choose the one for the sink with --clients", origin, len(clients))
+		err = errcode.Errorf("%s has cursors of %d clients", origin, len(clients)).WithFix("choose the one for the sink with --clients")
 	}
 	if err != nil {
 		return errcode.CLIImportInvalid.Wrap(err)
@@ -91,7 +91,8 @@ func requireSettled(ctx context.Context, x *executor.Executor, saved *state.Save
 		return err
 	}
 	if n, _ := x.Snapshots.Pending(); n > 0 {
-		return errcode.CLISnapshotActive.Errorf("destination %s has %d pending snapshot chunks; fix: let binlogmq run until snapshot status shows none, stop it, and rerun the command", saved.Name, n)
+		return errcode.CLISnapshotActive.Errorf("destination %s has %d pending snapshot chunks", saved.Name, n).
+			WithFix("let binlogmq run until snapshot status shows none, stop it, and rerun the command")
 	}
 	return nil
 }
@@ -133,7 +134,7 @@ func readCanal(ctx context.Context, cfg *config.Config, destination, from, serve
 		}
 		of, clients, err := canalzk.ParseMetaFile(data)
 		if err == nil && of != destination {
-			err = fmt.Errorf("the file belongs to Canal's destination %q, not %q; fix: pass --canal-destination", of, destination)
+			err = errcode.Errorf("the file belongs to Canal's destination %q, not %q", of, destination).WithFix("pass --canal-destination")
 		}
 		if err != nil {
 			return nil, "", fmt.Errorf("%s: %w", from, err)
@@ -155,7 +156,7 @@ func readCanal(ctx context.Context, cfg *config.Config, destination, from, serve
 			store = opened.(*zookeeper.Store)
 		}
 	default:
-		return nil, "", errors.New("the location of Canal's cursors is unknown; fix: pass --zookeeper HOST:PORT or --from conf/DESTINATION/meta.dat")
+		return nil, "", errcode.New("the location of Canal's cursors is unknown").WithFix("pass --zookeeper HOST:PORT or --from conf/DESTINATION/meta.dat")
 	}
 	if err != nil {
 		return nil, "", err
@@ -168,7 +169,7 @@ func readCanal(ctx context.Context, cfg *config.Config, destination, from, serve
 	}
 	where = "ZooKeeper's " + canalzk.Destination(root, destination)
 	if running != "" {
-		return nil, "", fmt.Errorf("%s/running shows an active Canal server at %s; fix: stop it first", where, running)
+		return nil, "", errcode.Errorf("%s/running shows an active Canal server at %s", where, running).WithFix("stop it first")
 	}
 	return clients, where, nil
 }
@@ -200,8 +201,9 @@ func pickClients(clients []canalzk.ClientData, only, where string) ([]canalzk.Cl
 func locate(ctx context.Context, src *connector.Connector, c *canalzk.CursorData) (event.Position, error) {
 	seconds := c.Timestamp.Unix()
 	if c.ServerID < 1 || c.ServerID > math.MaxUint32 || seconds < 1 || seconds > math.MaxUint32 || c.File == "" {
-		return event.Position{}, fmt.Errorf("the cursor %s:%d does not identify an event (serverId %d, timestamp %d), so it cannot be verified against the binlog; "+
-			"fix: if you know the position, pass its file and offset to the --at flag of binlogmq cursor set", c.File, c.Offset, c.ServerID, c.Timestamp.UnixMilli())
+		return event.Position{}, errcode.Errorf("the cursor %s:%d does not identify an event (serverId %d, timestamp %d), so it cannot be verified against the binlog",
+			c.File, c.Offset, c.ServerID, c.Timestamp.UnixMilli()).
+			WithFix("if you know the position, pass its file and offset to the --at flag of binlogmq cursor set")
 	}
 	return src.Locate(ctx, connector.Mark{File: c.File, Offset: uint64(c.Offset), Time: uint32(seconds), ServerID: uint32(c.ServerID)})
 }

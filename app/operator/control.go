@@ -63,7 +63,7 @@ func (o *Operator) explainStopped(ctx context.Context, unreachable error) error 
 		if o.Config.Meta.Shared() {
 			fix = "if another node has taken over, pass its address with --admin; otherwise " + fix
 		}
-		unreachable = errcode.CLIAdminUnreachable.Errorf("binlogmq is not running: nothing listens at %s; fix: %s", o.adminURL(), fix)
+		unreachable = errcode.CLIAdminUnreachable.Errorf("binlogmq is not running: nothing listens at %s", o.adminURL()).WithFix(fix)
 	}
 	stopped := &StoppedError{Unreachable: unreachable}
 	_, _ = o.inspect(ctx, func(ctx context.Context, store state.Store) error { // it only adds detail
@@ -175,13 +175,13 @@ func (o *Operator) editStopped(ctx context.Context, d *config.Destination, unrea
 		return errors.Join(unreachable, err)
 	}
 	if o.adminURL() == "" && errors.Is(o.socketErr, adminsocket.ErrNoProcess) {
-		unreachable = errcode.CLIAdminUnreachable.Errorf("the state in %s is in use, but no process listens at its socket; "+
-			"fix: if binlogmq is starting or stopping, rerun the command; otherwise stop it first", factory.StateLocation(o.Config))
+		unreachable = errcode.CLIAdminUnreachable.Errorf("the state in %s is in use, but no process listens at its socket", factory.StateLocation(o.Config)).
+			WithFix("if binlogmq is starting or stopping, rerun the command; otherwise stop it first")
 	}
 	err := o.withLease(ctx, d.Name, change)
 	if owned, ok := errors.AsType[*meta.OwnedError](err); ok {
-		return errcode.CLIAdminUnreachable.Errorf("destination %s runs on %s, which this configuration does not lead to; "+
-			"fix: pass that node's admin.listen address with --admin", d.Name, owned.Owner)
+		return errcode.CLIAdminUnreachable.Errorf("destination %s runs on %s, which this configuration does not lead to", d.Name, owned.Owner).
+			WithFix("pass that node's admin.listen address with --admin")
 	}
 	if errcode.Of(err) == errcode.StateInUse {
 		return unreachable

@@ -101,7 +101,7 @@ func exportOnce(ctx context.Context, store state.Store, destination string) (*ex
 		return nil, err
 	}
 	if !reflect.DeepEqual(before, all.Snapshots) {
-		return nil, errcode.CLISnapshotActive.New("the snapshot state kept changing during the export; fix: retry, or stop binlogmq first")
+		return nil, errcode.CLISnapshotActive.New("the snapshot state kept changing during the export").WithFix("retry, or stop binlogmq first")
 	}
 	// A history and drift are saved before cursors advance, so read them afterwards.
 	for _, name := range names {

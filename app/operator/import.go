@@ -36,7 +36,7 @@ func (o *Operator) ImportCursors(ctx context.Context, destination, path string) 
 		all, err = readExport(io.LimitReader(f, maxExportBytes))
 	}
 	if err != nil {
-		return errcode.CLIImportInvalid.Errorf("cannot import %s: %w; fix: use the unchanged output of binlogmq cursor export", path, err)
+		return errcode.CLIImportInvalid.Errorf("cannot import %s: %w", path, err)
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool {
 		return len(all[name].Cursors) == 0 || destination != "" && name != destination

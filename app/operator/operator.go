@@ -49,8 +49,8 @@ func (o *Operator) printf(format string, args ...any) { fmt.Fprintf(o.Out, forma
 // of a stopped destination.
 func (o *Operator) edit(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {
 	if process := o.findProcess(ctx, destination); process != nil {
-		return errcode.StateInUse.Errorf("destination %s is in use by the process at %s, with state in %q; fix: stop it, then rerun the command from its working directory",
-			destination, o.adminURL(), process.StateLocation)
+		return errcode.StateInUse.Errorf("destination %s is in use by the process at %s, with state in %q", destination, o.adminURL(), process.StateLocation).
+			WithFix("stop it, then rerun the command from its working directory")
 	}
 	return o.withLease(ctx, destination, func(store meta.Backend, lease meta.Lease) error {
 		o.printf("State: %s", factory.StateLocation(o.Config))

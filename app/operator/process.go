@@ -122,8 +122,7 @@ func (o *Operator) verifyProcess(ctx context.Context) error {
 	if o.verified = report.StateLocation == "" || o.usesConfiguredState(report); o.verified {
 		return nil
 	}
-	return errcode.ControlOtherState.Errorf("the process at %s uses the state in %s, but %s names %s; "+
-		"fix: pass that process's configuration with -c, or give this one another admin.listen", o.adminURL(), report.StateLocation, o.Config.Path(), factory.StateLocation(o.Config))
+	return errcode.ControlOtherState.Errorf("the process at %s uses the state in %s, but %s names %s", o.adminURL(), report.StateLocation, o.Config.Path(), factory.StateLocation(o.Config))
 }
 
 func (o *Operator) usesConfiguredState(process *admin.Report) bool {
@@ -209,14 +208,14 @@ func (o *Operator) call(ctx context.Context, path, token string, request, respon
 		if o.adminURL() != "" {
 			fix = "start it with: binlogmq run; or pass its address with --admin"
 		}
-		return errcode.CLIAdminUnreachable.Errorf("cannot reach the running process: %w; fix: %s", err, fix)
+		return errcode.CLIAdminUnreachable.Errorf("cannot reach the running process: %w", err).WithFix(fix)
 	}
 	if status < http.StatusMultipleChoices && json.Unmarshal(body, response) == nil {
 		return nil
 	}
 	var answer admin.Answer
 	if json.Unmarshal(body, &answer) != nil || answer.Error == "" {
-		return errcode.CLIAdminUnreachable.Errorf("%s is not a binlogmq admin server (HTTP %d); fix: check --admin, admin.listen and admin.tls", o.adminURL(), status)
+		return errcode.CLIAdminUnreachable.Errorf("%s is not a binlogmq admin server (HTTP %d)", o.adminURL(), status).WithFix("check --admin, admin.listen and admin.tls")
 	}
 	return errcode.CLIAdminRejected.Wrap(&Rejection{o.adminURL(), status, answer.Error})
 }

@@ -3,7 +3,6 @@ package operator
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/binlogmq/binlogmq/app/recipe"
 	"github.com/binlogmq/binlogmq/bridge"
@@ -12,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 )
@@ -78,11 +78,8 @@ func (o *Operator) recipeSources(ctx context.Context, d *config.Destination, s *
 // withoutStop returns the cause and the remedy of an error that would stop a sink, since none has stopped.
 func withoutStop(err error) error {
 	stop, ok := errors.AsType[*encode.StopError](err)
-	switch {
-	case !ok:
+	if !ok {
 		return err
-	case stop.Remedy == "":
-		return stop.Err
 	}
-	return fmt.Errorf("%w; fix: %s", stop.Err, stop.Remedy)
+	return errcode.Errorf("%w", stop.Err).WithFix(stop.Fix)
 }

@@ -45,8 +45,8 @@ func (o *Operator) mirrorStatus(ctx context.Context, destination, sink string) (
 			return &mirrorStatus{report, d, s, tables}, nil
 		}
 	}
-	return nil, errcode.CLIAdminUnreachable.Errorf("the process at %s does not run the mirror %s of destination %s; "+
-		"fix: see binlogmq status; reload a changed file, or pass the owner's address with --admin", o.adminURL(), sink, destination)
+	return nil, errcode.CLIAdminUnreachable.Errorf("the process at %s does not run the mirror %s of destination %s", o.adminURL(), sink, destination).
+		WithFix("see binlogmq status; reload a changed file, or pass the owner's address with --admin")
 }
 
 // behind returns why the mirror may not know of a change from before a time, or nil.
@@ -96,7 +96,7 @@ func (o *Operator) repairNotices(ctx context.Context, d *config.Destination, r r
 }
 
 func blockedCopy(t admin.TableState) string {
-	return fmt.Sprintf("the copy of %s is incomplete until its topic is repaired (%s): %s; fix: %s", t.Table, t.State, t.Reason, t.Fix)
+	return errcode.Join(fmt.Sprintf("the copy of %s is incomplete until its topic is repaired (%s): %s", t.Table, t.State, t.Reason), t.Fix)
 }
 
 // savedTableStates returns nil if there is no readable state of the mirror.

@@ -21,7 +21,7 @@ func (o *Operator) ResetSink(ctx context.Context, d *config.Destination, sink st
 		s := saved.Find(state.SinkID(d.Name, sink).Client)
 		switch {
 		case s.IsNew():
-			return nil, errcode.CLINotFound.Errorf("%s has no cursor in %s; fix: create one with: binlogmq cursor set", s.ID, factory.StateLocation(o.Config))
+			return nil, errcode.CLINotFound.Errorf("%s has no cursor in %s", s.ID, factory.StateLocation(o.Config)).WithFix("create one with: binlogmq cursor set")
 		case s.Record == nil, errcode.Of(s.Err) == errcode.SinkStateUnreadable:
 			return nil, s.Err
 		case s.Rewind != nil:

@@ -37,7 +37,8 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 			return sink != "" && s.ID != state.SinkID(d.Name, sink)
 		})
 		if sink != "" && len(retiring) == 0 {
-			return errcode.CLINotFound.Errorf("destination %s has no sink %q; fix: list the cursors with: %s", d.Name, sink, errcode.Command("cursor show", o.Config.Path()))
+			return errcode.CLINotFound.Errorf("destination %s has no sink %q", d.Name, sink).
+				WithFixf("list the cursors with: %s", errcode.Command("cursor show", o.Config.Path()))
 		}
 		var footprints []*footprint
 		for _, s := range retiring {
@@ -153,7 +154,7 @@ func (o *Operator) describeBacklog(ctx context.Context, x *executor.Executor, s 
 			tables = append(tables, fmt.Sprintf("%s.%s: %d", t.Schema, t.Table, n))
 		}
 	}
-	problem, _ := errcode.Split(errcode.Line(err))
+	problem := errcode.Describe(errcode.Quote(err)).Problem
 	if errors.Is(err, context.DeadlineExceeded) {
 		problem = fmt.Sprintf("counting stopped after %v", backlogTimeout)
 	}

@@ -99,10 +99,11 @@ func (o *Operator) ForgetTable(ctx context.Context, d *config.Destination, schem
 		}
 		skipped, _ := history.PassesOver(name)
 		if !history.Forget(name) {
-			return errcode.CLINotFound.Errorf("table %s is not in the schema history; fix: list the tables with: binlogmq schema show", name)
+			return errcode.CLINotFound.Errorf("table %s is not in the schema history", name).WithFix("list the tables with: binlogmq schema show")
 		}
 		if _, still := history.PassesOver(name); still {
-			return errcode.CLIUncleanShutdown.Errorf("rows of table %s were skipped after the history was last saved; fix: start binlogmq, stop it with SIGTERM, and rerun the command", name)
+			return errcode.CLIUncleanShutdown.Errorf("rows of table %s were skipped after the history was last saved", name).
+				WithFix("start binlogmq, stop it with SIGTERM, and rerun the command")
 		}
 		o.printf("This deletes the saved definition of table %s in destination %s.\n%s", name, d.Name, reloadNotice)
 		if skipped {

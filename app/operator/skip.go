@@ -23,8 +23,8 @@ func (o *Operator) SkipTransaction(ctx context.Context, d *config.Destination, t
 		for _, s := range before {
 			// A replay without the transaction would not match messages after the cursor.
 			if s.Role != state.Removed && s.State != nil && !s.State.Clean && s.State.Fingerprint != bridge.MovedFingerprint {
-				return nil, errcode.CLIUncleanShutdown.Errorf("%s did not shut down gracefully, so messages after its cursor may be published; "+
-					"fix: let binlogmq run with the same configuration until it reports the error, then run: %s", s.ID, executor.Command(o.Config.Path(), d.Name, "", recovery.Skip))
+				return nil, errcode.CLIUncleanShutdown.Errorf("%s did not shut down gracefully, so messages after its cursor may be published", s.ID).
+					WithFixf("let binlogmq run with the same configuration until it reports the error, then run: %s", executor.Command(o.Config.Path(), d.Name, "", recovery.Skip))
 			}
 		}
 		w, extent, err := x.PlanSkip(ctx, editor, &t, false)

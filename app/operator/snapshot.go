@@ -75,7 +75,7 @@ func (o *Operator) CancelSnapshot(ctx context.Context, d *config.Destination, id
 				return err
 			}
 			if !slices.ContainsFunc(log.Status().Queue, func(r snapshot.Request) bool { return id == "" || r.ID == id }) {
-				return errcode.CLINotFound.Errorf("no matching snapshot is queued for destination %s; fix: list them with: binlogmq snapshot status", d.Name)
+				return errcode.CLINotFound.Errorf("no matching snapshot is queued for destination %s", d.Name).WithFix("list them with: binlogmq snapshot status")
 			}
 			return log.Cancel(ctx, id)
 		})

@@ -134,7 +134,7 @@ func (o *Operator) repair(ctx context.Context, d *config.Destination, order admi
 	if err != nil {
 		return err
 	}
-	err = errcode.VerifySinkBehind.New("a repair needs a running process; fix: start binlogmq, then rerun the command")
+	err = errcode.VerifySinkBehind.New("a repair needs a running process").WithFix("start binlogmq, then rerun the command")
 	if target.Running {
 		err = o.awaitRepair(ctx, d, id, wait)
 	}
@@ -149,10 +149,11 @@ func (o *Operator) awaitRepair(ctx context.Context, d *config.Destination, id st
 	defer cancel()
 	result, err := o.WaitSnapshot(ctx, d, id, nil)
 	if result.Canceled {
-		return errcode.VerifySinkBehind.Errorf("repair %s was canceled, by an operator or because the table was altered; fix: rerun the command", id)
+		return errcode.VerifySinkBehind.Errorf("repair %s was canceled, by an operator or because the table was altered", id).WithFix("rerun the command")
 	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return errcode.VerifySinkBehind.Errorf("repair %s was not published within %v; fix: resume paused sinks and let earlier snapshots finish (see binlogmq status), or raise --wait", id, wait)
+		return errcode.VerifySinkBehind.Errorf("repair %s was not published within %v", id, wait).
+			WithFix("resume paused sinks and let earlier snapshots finish (see binlogmq status), or raise --wait")
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 )
 
@@ -143,12 +144,12 @@ func (w *writer) TopicList() string {
 
 func (w *writer) checkForClickHouseSync(t *table) error {
 	if strings.HasPrefix(t.Name, w.Shared("")) {
-		return fmt.Errorf("the prefix %s is reserved; fix: rename the table", w.Shared(""))
+		return errcode.Errorf("the prefix %s is reserved", w.Shared("")).WithFix("rename the table")
 	}
 	for _, c := range t.Columns {
 		// __text searches for the quoted name.
 		if slices.ContainsFunc(t.Columns, func(other *column) bool { return strings.HasSuffix(other.Name, `"`+c.Name) }) {
-			return fmt.Errorf("a column's name ends with a quote and %s, another column's name; fix: rename or exclude one", c.Name)
+			return errcode.Errorf("a column's name ends with a quote and %s, another column's name", c.Name).WithFix("rename or exclude one")
 		}
 	}
 	return nil
@@ -156,7 +157,7 @@ func (w *writer) checkForClickHouseSync(t *table) error {
 
 func (w *writer) warnAboutClickHouse() {
 	if !w.HasSequences() {
-		w.warnings.add("row versions are offsets, so the copy ignores changes after a topic is recreated or gains partitions; fix: add seq to the sink's headers")
+		w.warnings.add(errcode.Join("row versions are offsets, so the copy ignores changes after a topic is recreated or gains partitions", "add seq to the sink's headers"))
 	}
 	if w.Sync {
 		w.warnings.add("a rebuild drops the indexes, TTLs and other changes that you have made to the copy's tables")

@@ -1,13 +1,12 @@
 package recipe
 
 import (
-	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
@@ -26,10 +25,10 @@ var unusableColumn = map[Target]*regexp.Regexp{
 func (w *writer) checkForJDBC(t *table) error {
 	for _, c := range t.Columns {
 		if w.Sink.Debezium.FieldNames == "none" && unusableColumn[w.Target].MatchString(c.Name) {
-			return fmt.Errorf("the connector cannot quote column %q; fix: set debezium.field.name.adjustment.mode: avro, or exclude the column", c.Name)
+			return errcode.Errorf("the connector cannot quote column %q", c.Name).WithFix("set debezium.field.name.adjustment.mode: avro, or exclude the column")
 		}
 		if w.Target == Postgres && len(c.Name) > maxNameBytes {
-			return fmt.Errorf("the name of column %q is too long for PostgreSQL; fix: rename or exclude the column", c.Name)
+			return errcode.Errorf("the name of column %q is too long for PostgreSQL", c.Name).WithFix("rename or exclude the column")
 		}
 	}
 	keyBytes := 0
@@ -37,11 +36,12 @@ func (w *writer) checkForJDBC(t *table) error {
 		keyBytes += mysqlKeyBytes(c)
 	}
 	if w.Target == MySQL && keyBytes > maxMySQLKeyBytes {
-		return errors.New("the connector would create a key that is too long for MySQL; fix: choose key_columns with at most two text columns, " +
-			"or create the table yourself and add its topic to the connector")
+		return errcode.New("the connector would create a key that is too long for MySQL").
+			WithFix("choose key_columns with at most two text columns, " +
+				"or create the table yourself and add its topic to the connector")
 	}
 	if w.Target == MySQL && w.Sync && mysqlRowBytes(t) > maxMySQLRowBytes { // its CREATE TABLE would end the script
-		return errors.New("the copy's rows would be too large for MySQL; fix: exclude some text columns, or create and alter the table yourself")
+		return errcode.New("the copy's rows would be too large for MySQL").WithFix("exclude some text columns, or create and alter the table yourself")
 	}
 	return nil
 }

@@ -27,10 +27,11 @@ func (w *writer) onPulsar() bool { return w.Sink.Pulsar != nil }
 func (t *table) fitToPulsar() error {
 	for _, c := range t.Columns {
 		if len(pgname.Bare(c.Name)) > maxNameBytes {
-			return fmt.Errorf("the name of column %q is too long for PostgreSQL; fix: rename or exclude the column", c.Name)
+			return errcode.Errorf("the name of column %q is too long for PostgreSQL", c.Name).WithFix("rename or exclude the column")
 		}
 		if c.OnlyInKey && t.hasValue(c.Name) {
-			return fmt.Errorf("key column %q differs in keys and values, and the sink would merge rows; fix: hash it instead of masking it, or remove flat.booleans", c.Name)
+			return errcode.Errorf("key column %q differs in keys and values, and the sink would merge rows", c.Name).
+				WithFix("hash it instead of masking it, or remove flat.booleans")
 		}
 	}
 	if len(t.Columns) == len(t.Key) { // an upsert needs a column to set

@@ -40,7 +40,7 @@ func ParseTarget(name string) (Target, error) {
 	if lower := strings.ToLower(name); slices.Contains(Targets, lower) {
 		return Target(lower), nil
 	}
-	return "", errcode.CLIUsage.Errorf("unknown target %q; fix: choose one of %s; for other consumers, see %s", name, strings.Join(Targets, ", "), Guide)
+	return "", errcode.CLIUsage.Errorf("unknown target %q", name).WithFixf("choose one of %s; for other consumers, see %s", strings.Join(Targets, ", "), Guide)
 }
 
 func (t Target) usesJDBC() bool { return t == Postgres || t == MySQL }

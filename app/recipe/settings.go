@@ -20,11 +20,12 @@ func (t Target) Codec(onPulsar bool) string {
 // Check returns an error with the keys to set, unless a resolved sink fits the target.
 func (t Target) Check(s *config.Sink) error {
 	if s.Kafka == nil && (s.Pulsar == nil || t != Postgres) {
-		return errcode.CLIRecipeUnfit.Errorf("sink %s does not publish to Kafka, and only the target postgres also reads Pulsar; fix: choose a Kafka sink, or see %s", s.Name, Guide)
+		return errcode.CLIRecipeUnfit.Errorf("sink %s does not publish to Kafka, and only the target postgres also reads Pulsar", s.Name).
+			WithFixf("choose a Kafka sink, or see %s", Guide)
 	}
 	if missing := t.MissingSettings(s); len(missing) > 0 {
-		return errcode.CLIRecipeUnfit.Errorf("sink %s does not fit the target %s; fix: set these keys, in a new sink if the topics have other consumers: %s",
-			s.Name, t, strings.Join(missing, ", "))
+		return errcode.CLIRecipeUnfit.Errorf("sink %s does not fit the target %s", s.Name, t).
+			WithFixf("set these keys, in a new sink if the topics have other consumers: %s", strings.Join(missing, ", "))
 	}
 	return nil
 }

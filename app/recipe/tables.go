@@ -1,8 +1,6 @@
 package recipe
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
@@ -69,7 +67,7 @@ func (w *writer) addTables(sources []Source) error {
 		}
 	}
 	if len(w.Tables) == 0 {
-		return errcode.CLIRecipeUnfit.New("there is no table to copy; fix: follow the warnings, correct --tables, or list the tables with: binlogmq check --verbose")
+		return errcode.CLIRecipeUnfit.New("there is no table to copy").WithFix("follow the warnings, correct --tables, or list the tables with: binlogmq check --verbose")
 	}
 	for _, t := range w.Tables {
 		w.warnAbout(t)
@@ -117,7 +115,8 @@ func (w *writer) define(t *table) error {
 			return err
 		}
 		if keyValues[s.Layout.KeyValue] {
-			return errors.New("tables share a topic, and their keys can collide; fix: merge them with a route that has unique_keys: true and a distinct key_value, or give each a topic")
+			return errcode.New("tables share a topic, and their keys can collide").
+				WithFix("merge them with a route that has unique_keys: true and a distinct key_value, or give each a topic")
 		}
 		keyValues[s.Layout.KeyValue] = true
 		if err := t.merge(w.columnsOf(s)); err != nil {
@@ -126,7 +125,7 @@ func (w *writer) define(t *table) error {
 	}
 	for _, c := range t.Columns {
 		if slices.Contains(reservedColumns[w.Target], w.fieldName(c.Name)) {
-			return fmt.Errorf("the column name %s is reserved in this target; fix: rename the column, or exclude it in the sink's columns", c.Name)
+			return errcode.Errorf("the column name %s is reserved in this target", c.Name).WithFix("rename the column, or exclude it in the sink's columns")
 		}
 		c.Nullable = c.Nullable || len(c.origins) < len(t.sources)
 	}
@@ -155,13 +154,13 @@ func (s *Source) checkKey() error {
 	}
 	switch {
 	case l.Outbox:
-		return errors.New("an outbox publishes events, not rows; fix: copy the table through another sink")
+		return errcode.New("an outbox publishes events, not rows").WithFix("copy the table through another sink")
 	case len(l.Key) == 0:
-		return errors.New("messages have no key; fix: add a primary key, or name unique columns in the sink's key_columns")
+		return errcode.New("messages have no key").WithFix("add a primary key, or name unique columns in the sink's key_columns")
 	case len(s.UniqueKeys) > 0 && !slices.ContainsFunc(s.UniqueKeys, identifies):
-		return errors.New("rows can share a message key; fix: include a unique key of NOT NULL columns in key_columns")
+		return errcode.New("rows can share a message key").WithFix("include a unique key of NOT NULL columns in key_columns")
 	case l.KeysMove():
-		return errors.New("a key can move between partitions, which loses its order; fix: use only key columns in partitioning")
+		return errcode.New("a key can move between partitions, which loses its order").WithFix("use only key columns in partitioning")
 	}
 	return nil
 }
@@ -202,12 +201,12 @@ func (w *writer) columnsOf(s *Source) *table {
 
 // merge adds the columns of one source.
 func (t *table) merge(other *table) error {
-	const fix = "fix: align the tables, or give each a topic"
+	const fix = "align the tables, or give each a topic"
 	if t.Key == nil {
 		t.Key = other.Key
 	}
 	if !slices.EqualFunc(t.Key, other.Key, func(a, b *column) bool { return a.Name == b.Name }) {
-		return errors.New("tables share a topic, but have different keys; " + fix)
+		return errcode.New("tables share a topic, but have different keys").WithFix(fix)
 	}
 	for _, c := range other.Columns {
 		known := t.column(c.Name)
@@ -218,7 +217,7 @@ func (t *table) merge(other *table) error {
 		bothPlain := !known.encoded() && !c.encoded()
 		sameNotation := known.sourceType == c.sourceType || bothPlain
 		if known.Type != c.Type || !sameNotation {
-			return fmt.Errorf("tables share a topic, but differ in the type of column %q; %s", c.Name, fix)
+			return errcode.Errorf("tables share a topic, but differ in the type of column %q", c.Name).WithFix(fix)
 		}
 		known.Nullable = known.Nullable || c.Nullable
 		known.OnlyInKey = known.OnlyInKey || c.OnlyInKey

@@ -11,15 +11,14 @@ import (
 
 // StopError is an error that no retry can fix. The subscription stops before the change
 // that cannot be sent and keeps its cursor there, so nothing is skipped (I3).
+// Its problem is Err. The code and the fix of Err, if it has them, take precedence.
 type StopError struct {
+	errcode.Message
 	Destination string // set by the caller, like Sink
 	Sink        string
 	Table       string // "schema.table", or "" if not applicable
 	Position    string // FILE:OFFSET and GTID of the event, or "" if not applicable
 	Key         string // of the failing row, without protected values, or "" if not applicable
-	Err         error
-	Remedy      string
-	Code        string // used unless Err has its own
 
 	txn     event.TxnID // of the change that is the cause; zero if none is
 	general bool        // the cause is a topic or the setup, so any change would fail
@@ -27,7 +26,7 @@ type StopError struct {
 
 // GeneralStop returns a stop that any change would meet, so skipping one cannot help.
 func GeneralStop(code errcode.Code, err error, remedy string) *StopError {
-	return &StopError{Code: string(code), Err: err, Remedy: remedy, general: true}
+	return &StopError{Code: code, Err: err, Fix: remedy, general: true}
 }
 
 // Transaction returns the transaction or snapshot chunk whose row or statement
@@ -49,19 +48,17 @@ func (e *StopError) Error() string {
 		fmt.Fprintf(&b, ", key %s", e.Key)
 	}
 	fmt.Fprintf(&b, ": %v", e.Err)
-	if _, own := errcode.Split(errcode.Line(e.Err)); own == "" && e.Remedy != "" { // the cause knows better
-		b.WriteString("; fix: " + e.Remedy)
+	text := b.String()
+	if errcode.Describe(e.Err).Fix == "" { // otherwise the cause knows better
+		text = errcode.Join(text, e.Fix)
 	}
-	return errcode.Code(e.ErrorCode()).Prefix(b.String())
+	return errcode.Of(e).Prefix(text)
 }
 
 // ErrorCode returns the stable code that docs/reference/errors.md lists.
 func (e *StopError) ErrorCode() string {
-	return string(cmp.Or(errcode.Of(e.Err), errcode.Code(e.Code), errcode.SinkFailed))
+	return string(cmp.Or(errcode.Of(e.Err), e.Code, errcode.SinkFailed))
 }
-
-// Unwrap returns the cause.
-func (e *StopError) Unwrap() error { return e.Err }
 
 // locate records the event at which the sink stops.
 func (e *StopError) locate(at *event.Event) {
@@ -73,7 +70,7 @@ func (e *StopError) locate(at *event.Event) {
 
 // stopAt returns the StopError for a change in an event.
 func stopAt(code errcode.Code, e *event.Event, err error, remedy string) *StopError {
-	s := &StopError{Code: string(code), Err: err, Remedy: remedy}
+	s := &StopError{Code: code, Err: err, Fix: remedy}
 	s.locate(e)
 	if e.Table != nil {
 		s.Table = e.Table.Schema + "." + e.Table.Name

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
@@ -55,7 +56,8 @@ func explainGenerated(err error, e *event.Event) {
 	if !ok {
 		return
 	}
-	text := stop.Err.Error() + stop.Remedy
+	cause := errcode.Describe(stop.Err)
+	text := cause.Problem + cause.Fix + stop.Fix
 	if !strings.Contains(text, "binlog_row_image") {
 		return
 	}
@@ -64,11 +66,11 @@ func explainGenerated(err error, e *event.Event) {
 		if !isGenerated(e, i) || !strings.Contains(text, "column "+name) {
 			continue
 		}
-		stop.Code = stop.ErrorCode()
+		stop.Code = errcode.Of(stop)
 		stop.Err = fmt.Errorf("column %s is not in the row image: %s", name, generated.Cause)
-		stop.Remedy = generated.Exclude
+		stop.Fix = generated.Exclude
 		if _, alternative, found := strings.Cut(text, "for this row, "); found {
-			stop.Remedy += "; if a key or rule needs the value, " + alternative
+			stop.Fix += "; if a key or rule needs the value, " + alternative
 		}
 		return
 	}

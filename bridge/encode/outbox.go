@@ -213,7 +213,7 @@ func (box *outboxPlan) admit(topic string) error {
 	return box.planner.topics.AddOutboxTopic(box.Table, topic, func(used []string) error {
 		switch {
 		case len(used) >= box.MaxTopics:
-			return box.RowError("max_topics", fmt.Sprintf("the row needs a new topic, but %d are in use; fix: raise max_topics", len(used)))
+			return box.RowError("max_topics", fmt.Sprintf("the row needs a new topic, but %d are in use", len(used))).WithFix("raise max_topics")
 		case box.planner.o.Names == KafkaNames && slices.ContainsFunc(used, collides):
 			return box.RowError("route_by", "topic "+topic+" differs from another only in . and _, which Kafka does not allow")
 		}

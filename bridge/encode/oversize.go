@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,9 +66,9 @@ func (p *planner) limitOf(ctx context.Context, topic string) (int, error) {
 	}
 	limit, err := p.topics.Limit(ctx, topic)
 	if err == nil && limit <= 0 {
-		return 0, &StopError{Code: string(errcode.SinkLimitUnknown), general: true,
-			Err:    fmt.Errorf("cannot read the message size limit of topic %s, which oversize: %s needs", topic, p.o.Oversize),
-			Remedy: "allow the sink to describe the topic (Kafka: DESCRIBE_CONFIGS on it), or set max_message_bytes"}
+		return 0, &StopError{Code: errcode.SinkLimitUnknown, general: true,
+			Err: fmt.Errorf("cannot read the message size limit of topic %s, which oversize: %s needs", topic, p.o.Oversize),
+			Fix: "allow the sink to describe the topic (Kafka: DESCRIBE_CONFIGS on it), or set max_message_bytes"}
 	}
 	return limit, err
 }
@@ -80,7 +81,7 @@ func (p *planner) deadLetters(ctx context.Context, pl *plan) (*target, error) {
 		err = fmt.Errorf("topic %s would hold the table's messages and its dead letters", topic)
 	}
 	if err != nil {
-		return nil, &StopError{Code: string(errcode.SinkTopicInvalid), Table: string(pl.name), Err: fmt.Errorf("dead letters: %w", err), Remedy: "change the sink's dead_letter_topic, or exclude the table from the sink"}
+		return nil, &StopError{Code: errcode.SinkTopicInvalid, Table: string(pl.name), Err: fmt.Errorf("dead letters: %w", err), Fix: "change the sink's dead_letter_topic, or exclude the table from the sink"}
 	}
 	p.keepAll(topic)
 	// Use the topic's own limit instead of Options.MaxMessageBytes, because a
@@ -189,7 +190,8 @@ func (x *Writer) stub(o *outgoing, size int, sum []byte) error {
 		}
 	}
 	if err != nil {
-		return x.tooLarge(o, size, ", and its stub cannot be made: "+err.Error(), raiseLimitRemedy)
+		cause := errcode.Describe(err)
+		return x.tooLarge(o, size, ", and its stub cannot be made: "+cause.Summary(), cmp.Or(cause.Fix, raiseLimitRemedy))
 	}
 	x.put(o, o.to, x.adopt(buf), o.sub, sink.Header{Name: headername.Stub, Value: sum})
 	x.keep(o, o.to)

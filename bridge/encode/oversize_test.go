@@ -321,7 +321,7 @@ func TestOversizePlanErrors(t *testing.T) {
 		},
 	} {
 		_, err := encodeAll(t, testEncoder(t, change), h.events)
-		if stop, ok := errors.AsType[*StopError](err); !ok || !strings.Contains(stop.Remedy, remedy) {
+		if stop, ok := errors.AsType[*StopError](err); !ok || !strings.Contains(stop.Fix, remedy) {
 			t.Errorf("error %v lacks %q", err, remedy)
 		}
 	}

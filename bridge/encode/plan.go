@@ -204,8 +204,8 @@ func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 	}
 	topic := routing.Topic
 	if topic == p.c.transactionTopic {
-		return nil, &StopError{Code: string(errcode.SinkTopicInvalid), Table: name, Err: fmt.Errorf("topic %s would hold rows and transaction metadata", topic),
-			Remedy: "change transactions.topic"}
+		return nil, &StopError{Code: errcode.SinkTopicInvalid, Table: name, Err: fmt.Errorf("topic %s would hold rows and transaction metadata", topic),
+			Fix: "change transactions.topic"}
 	}
 	pl := &plan{table: t, rule: p.o.Key, name: []byte(name), schema: []byte(t.Schema), tableName: []byte(t.Name), rowCodecs: p.rows}
 	pl.keyed, pl.routing = t, routing
@@ -231,8 +231,8 @@ func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 			i := transform.FollowColumn(t, column)
 			if i < 0 {
 				missing := &transform.MissingColumnError{Err: fmt.Errorf("key column %q is not in the table", column)}
-				return nil, &StopError{Code: string(errcode.SinkKeyColumnMissing), Table: name, Err: missing,
-					Remedy: "correct the sink's key columns for this table"}
+				return nil, &StopError{Code: errcode.SinkKeyColumnMissing, Table: name, Err: missing,
+					Fix: "correct the sink's key columns for this table"}
 			}
 			pl.key = append(pl.key, i)
 		}

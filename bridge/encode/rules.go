@@ -72,8 +72,8 @@ func (p *planner) route(t *event.Table) (to transform.Routing, err error) {
 		}
 	}
 	if to.Topic, err = p.c.topics.topic(t.Schema, t.Name); err != nil {
-		return to, &StopError{Code: string(errcode.SinkTopicInvalid), Table: t.Schema + "." + t.Name, Err: err,
-			Remedy: "change the sink's topic template, add a route for the table, or exclude it from the sink"}
+		return to, &StopError{Code: errcode.SinkTopicInvalid, Table: t.Schema + "." + t.Name, Err: err,
+			Fix: "change the sink's topic template, add a route for the table, or exclude it from the sink"}
 	}
 	return to, nil
 }
@@ -83,7 +83,7 @@ func ruleError(t *event.Table, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &StopError{Code: string(errcode.SinkRuleInvalid), Table: t.Schema + "." + t.Name, Err: err}
+	return &StopError{Code: errcode.SinkRuleInvalid, Table: t.Schema + "." + t.Name, Err: err}
 }
 
 // shaping is the part of a plan that comes from rules. Rows keep their source

@@ -16,7 +16,7 @@ import (
 // column rules decide content, and the new selection withholds rows.
 
 var (
-	errSecretChanged = errors.New("the secret of a hashed column changed; fix: restore hash_secret until a graceful shutdown")
+	errSecretChanged = errcode.New("the secret of a hashed column changed").WithFix("restore hash_secret until a graceful shutdown")
 	errSizeDecides   = errors.New("they change an oversized message, and so the number of its parts")
 )
 
@@ -125,10 +125,6 @@ func replayConflict(err error) error {
 	if !ok {
 		return err
 	}
-	fix := ""
-	if cause.Remedy != "" {
-		fix = "; fix: " + cause.Remedy
-	}
 	return &StopError{Table: cause.Table, Position: cause.Position, txn: cause.txn,
-		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %w%s", cause.Err, fix)}
+		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %w", cause.Err).WithFix(cause.Fix)}
 }

@@ -31,7 +31,6 @@ func stopAtCollision(t *event.Table, topic string, err error) error {
 	if errcode.Of(err) != errcode.KafkaTopicName {
 		return err
 	}
-	problem, _ := errcode.Split(errcode.Line(err))
-	return &StopError{Code: string(errcode.KafkaTopicName), Table: t.Schema + "." + t.Name, Err: errors.New(problem),
-		Remedy: CollisionFix(t.Schema, t.Name, topic)}
+	return &StopError{Code: errcode.KafkaTopicName, Table: t.Schema + "." + t.Name, Err: errors.New(errcode.Flatten(err).Problem),
+		Fix: CollisionFix(t.Schema, t.Name, topic)}
 }

@@ -270,7 +270,7 @@ func TestPartialImagesI3(t *testing.T) {
 			if c.err != "" {
 				var stop *StopError
 				if !errors.As(err, &stop) || !strings.Contains(err.Error(), c.err) || stop.Table != "shop.a" ||
-					!strings.HasPrefix(stop.Position, "log.1:104 (") || stop.Remedy == "" {
+					!strings.HasPrefix(stop.Position, "log.1:104 (") || stop.Fix == "" {
 					t.Fatalf("error %v (%+v)", err, stop)
 				}
 				return
@@ -298,7 +298,7 @@ func TestPlanErrorsI3(t *testing.T) {
 	} {
 		_, err := encodeAll(t, testEncoder(t, change), h.events)
 		var stop *StopError
-		if !errors.As(err, &stop) || !strings.Contains(err.Error(), want) || stop.Table != "shop.gelöscht" || stop.Remedy == "" {
+		if !errors.As(err, &stop) || !strings.Contains(err.Error(), want) || stop.Table != "shop.gelöscht" || stop.Fix == "" {
 			t.Errorf("error %v, want one with %q", err, want)
 		}
 	}

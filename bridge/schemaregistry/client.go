@@ -201,15 +201,14 @@ func (c *Client) call(request func(*sr.Client) error) (err error) {
 			c.preferred.Store(int32(i))
 			return err
 		case code == http.StatusUnauthorized || code == http.StatusForbidden:
-			return errcode.SinkRegistryDenied.Errorf("schema registry %s denies access: %s; fix: check the credentials in avro.registry and their permissions",
-				c.o.URLs[i], describe(err))
+			return errcode.SinkRegistryDenied.Errorf("schema registry %s denies access: %s", c.o.URLs[i], describe(err))
 		case code == http.StatusTooManyRequests:
-			err = errcode.SinkRegistryUnavailable.Errorf("schema registry %s %w: %s; fix: wait, or raise that limit", c.o.URLs[i], ErrRateLimit, describe(err))
+			err = errcode.SinkRegistryUnavailable.Errorf("schema registry %s %w: %s", c.o.URLs[i], ErrRateLimit, describe(err)).WithFix("wait, or raise that limit")
 			continue
 		}
 		fix := credential.NegotiationFix(err.Error(), "avro.registry.tls",
 			"check the registry, avro.registry.tls and avro.registry.url, which for Apicurio ends in /apis/ccompat/v6 or v7")
-		err = errcode.SinkRegistryUnavailable.Errorf("schema registry %s is unavailable: %s; fix: %s", c.o.URLs[i], describe(err), fix)
+		err = errcode.SinkRegistryUnavailable.Errorf("schema registry %s is unavailable: %s", c.o.URLs[i], describe(err)).WithFix(fix)
 	}
 	return err
 }
@@ -238,7 +237,7 @@ func incompatible(ctx context.Context, node *sr.Client, subject string, schema s
 }
 
 func rejected(subject, reason, fix string) error {
-	return errcode.SinkSchemaRejected.Errorf("%w for subject %s: %s; fix: %s; then restart", sink.ErrSchemaRejected, subject, reason, fix)
+	return errcode.SinkSchemaRejected.Errorf("%w for subject %s: %s", sink.ErrSchemaRejected, subject, reason).WithFix(fix)
 }
 
 // status returns the HTTP status of an error response, or 0.

@@ -70,12 +70,12 @@ func (p *Program) removed(t *event.Table, unreadable int) ([]bool, error) {
 		name := t.Columns[i].Name
 		how := treatmentOf(name, selectors)
 		if how.action >= omitted && !how.guessed && (slices.Contains(t.Key, i) || slices.Contains(t.UniqueKey, i)) {
-			return nil, how.errorf("column %q is part of the table's key; fix: keep it here, and hash it in each sink's columns", name)
+			return nil, how.errorf("column %q is part of the table's key", name).WithFix("keep it here, and hash it in each sink's columns")
 		}
 		removed[i] = name == "" || how.action >= omitted
 	}
 	if len(selectors) > 0 && !slices.Contains(removed, false) && !slices.ContainsFunc(selectors, selector.isGuessed) {
-		return nil, selectors[0].errorf("no column is left; fix: exclude the table in the destination's tables")
+		return nil, selectors[0].errorf("no column is left").WithFix("exclude the table in the destination's tables")
 	}
 	return removed, nil
 }

@@ -83,10 +83,10 @@ func (r *filterRule) parse() (*cel.Env, *cel.Ast, error) {
 	case issues.Err() == nil:
 		return env, tree, nil
 	case exceededLimit.MatchString(issues.Errors()[0].Message):
-		return nil, nil, r.errorf(r.field, "the condition has more than %d characters or %d levels of nesting; fix: shorten it, for example with id in [1, 2] or a range",
-			maxConditionLength, maxConditionDepth)
+		return nil, nil, r.errorf(r.field, "the condition has more than %d characters or %d levels of nesting", maxConditionLength, maxConditionDepth).
+			WithFix("shorten it, for example with id in [1, 2] or a range")
 	}
-	return nil, nil, r.errorf(r.field, "%s; fix: write CEL, not SQL: == for =, && for AND, || for OR, == null for IS NULL", firstIssue(issues))
+	return nil, nil, r.errorf(r.field, "%s", firstIssue(issues)).WithFix("write CEL, not SQL: == for =, && for AND, || for OR, == null for IS NULL")
 }
 
 func firstIssue(issues *cel.Issues) string {
@@ -100,7 +100,7 @@ func (r *filterRule) bind(t *event.Table) (*condition, error) {
 		return nil, err
 	}
 	if typ := c.tree.GetType(c.tree.Expr().ID()); typ.Kind() != types.BoolKind {
-		return nil, r.errorf(r.field, "the result has type %s; fix: write a condition, such as active == 1", typ.TypeName())
+		return nil, r.errorf(r.field, "the result has type %s", typ.TypeName()).WithFix("write a condition, such as active == 1")
 	}
 	return c, nil
 }
@@ -132,11 +132,11 @@ func (r *filterRule) check(t *event.Table) (*condition, error) {
 	}
 	tree, issues := env.Check(tree)
 	if issues.Err() != nil {
-		return nil, r.errorf(r.field, "type mismatch: %s; fix: compare values of one type, or convert with int(), decimal() or string()", firstIssue(issues))
+		return nil, r.errorf(r.field, "type mismatch: %s", firstIssue(issues)).WithFix("compare values of one type, or convert with int(), decimal() or string()")
 	}
 	program, err := env.Program(tree, cel.EvalOptions(cel.OptOptimize))
 	if err != nil {
-		return nil, r.errorf(r.field, "%v; fix: correct the expression", err)
+		return nil, r.errorf(r.field, "%v", err).WithFix("correct the expression")
 	}
 	return &condition{r, tree.NativeRep(), program, b.variables, b.warnings}, nil
 }
@@ -167,7 +167,7 @@ func (c *condition) run(r *event.Row, v *variables, code errcode.Code, guarded s
 	if slices.Contains(safeErrors, err.Error()) {
 		cause = err.Error()
 	}
-	return nil, code.Errorf("%s: %s; fix: guard the operation, as in %s", c.rule.locate(c.rule.field), cause, guarded)
+	return nil, code.Errorf("%s: %s", c.rule.locate(c.rule.field), cause).WithFixf("guard the operation, as in %s", guarded)
 }
 
 // variables decodes a row's columns when the program asks for them.

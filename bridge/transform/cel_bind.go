@@ -2,7 +2,6 @@ package transform
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 var (
@@ -54,8 +54,11 @@ func newBinder(t *event.Table, r *filterRule, tree *ast.AST) *binder {
 	return &binder{table: t, legacy: r.legacy, earlier: r.earlier, saved: r.saved, source: []rune(r.Where), info: tree.SourceInfo(), factory: ast.NewExprFactory(), lastID: ast.MaxID(tree)}
 }
 
-func (b *binder) failf(format string, args ...any) {
-	b.err = cmp.Or(b.err, fmt.Errorf(format, args...))
+// failf records an error, unless there is an earlier one. It returns it, so that a fix can be added.
+func (b *binder) failf(format string, args ...any) *errcode.Message {
+	m := errcode.Errorf(format, args...)
+	b.err = cmp.Or[error](b.err, m)
+	return m
 }
 
 // bind rewrites e. It returns e's type if that is numeric or a domain's.
@@ -64,8 +67,9 @@ func (b *binder) bind(e ast.Expr) *cel.Type {
 		i := FollowColumn(b.table, name)
 		if i < 0 {
 			b.unknown = append(b.unknown, strings.ToLower(name))
-			b.failf("unknown column %q (the table has %s); fix: correct the name, or put text in quotes; "+
-				"if only some tables have the column, test it in a filter of its own with if_exists: true", name, listColumns(b.table))
+			b.failf("unknown column %q (the table has %s)", name, listColumns(b.table)).
+				WithFix("correct the name, or put text in quotes; " +
+					"if only some tables have the column, test it in a filter of its own with if_exists: true")
 			return nil
 		}
 		return b.declareColumn(e, i, name)
@@ -80,7 +84,7 @@ func (b *binder) bind(e ast.Expr) *cel.Type {
 		}
 		return b.bindCall(e.AsCall())
 	}
-	b.failf(`only columns, literals, operators and functions are supported; fix: write a column as name or row["name"], and a list only after "in"`)
+	b.failf(`only columns, literals, operators and functions are supported`).WithFix(`write a column as name or row["name"], and a list only after "in"`)
 	return nil
 }
 
@@ -168,7 +172,7 @@ func (b *binder) bindCall(call ast.CallExpr) *cel.Type {
 			b.warnAboutMembers(call.Target(), args[0], canContain)
 		}
 	default:
-		b.failf("%s is not supported; fix: use one of %s; write dates in quotes, such as '2026-01-31'", name, strings.Join(functions, ", "))
+		b.failf("%s is not supported", name).WithFixf("use one of %s; write dates in quotes, such as '2026-01-31'", strings.Join(functions, ", "))
 	}
 	return numericResults[name]
 }
@@ -220,7 +224,7 @@ func (b *binder) declareDecimal(e ast.Expr) {
 	}
 	constant := toDecimal(literal)
 	if types.IsError(constant) {
-		b.failf("%v is not a decimal; fix: write digits and an optional point, without an exponent", e.AsLiteral())
+		b.failf("%v is not a decimal", e.AsLiteral()).WithFix("write digits and an optional point, without an exponent")
 	}
 	b.declare(e, variable{typ: decimalType, constant: constant})
 }

@@ -59,7 +59,7 @@ func (b *binder) compare(operator string, operands []ast.Expr) {
 	if d := b.domainOf(found); d != nil {
 		for i, e := range operands {
 			if slices.Contains(widestFirst, found[i]) && e.Kind() != ast.LiteralKind {
-				b.failf("type mismatch: a %s is compared with a number; fix: compare it with a value such as %s", d.typ.TypeName(), d.example)
+				b.failf("type mismatch: a %s is compared with a number", d.typ.TypeName()).WithFixf("compare it with a value such as %s", d.example)
 			}
 			if d == datetimeDomain {
 				b.warnAboutPartialDate(operator, e, i == 0)
@@ -93,7 +93,7 @@ func (b *binder) readYear(e ast.Expr) {
 			e.SetKindCase(b.factory.NewLiteral(e.ID(), types.Int(fullYear(int(n)))))
 		}
 	case types.Double: // the server would round it
-		b.failf("%v is not a valid year; fix: write an integer", n)
+		b.failf("%v is not a valid year", n).WithFix("write an integer")
 	}
 }
 
@@ -110,7 +110,7 @@ func (b *binder) domainOf(found []*cel.Type) (common *domain) {
 				continue
 			}
 			if common != nil && common != d {
-				b.failf("type mismatch: %s and %s values cannot be compared; fix: compare their text, with string()", common.typ.TypeName(), typ.TypeName())
+				b.failf("type mismatch: %s and %s values cannot be compared", common.typ.TypeName(), typ.TypeName()).WithFix("compare their text, with string()")
 			}
 			common = d
 		}
@@ -133,7 +133,8 @@ func (b *binder) replaceWithKey(e ast.Expr, d *domain) {
 		}
 		key, ok := d.key(fmt.Sprint(literal), true)
 		if !ok {
-			b.failf("%q is not a valid %s; fix: write it like %s; to match part of its text, use startsWith or string()", fmt.Sprint(e.AsLiteral()), d.typ.TypeName(), d.example)
+			b.failf("%q is not a valid %s", fmt.Sprint(e.AsLiteral()), d.typ.TypeName()).
+				WithFixf("write it like %s; to match part of its text, use startsWith or string()", d.example)
 		}
 		e.SetKindCase(b.factory.NewLiteral(e.ID(), types.String(key)))
 	case e.AsCall().FunctionName() == operators.Conditional:
@@ -175,7 +176,7 @@ const maxNodes = 1 << 20
 // clone copies an unbound expression.
 func (b *binder) clone(e ast.Expr) ast.Expr {
 	if b.lastID > maxNodes {
-		b.failf(`the expression is too large; fix: put only literals of one type in lists after "in"`)
+		b.failf(`the expression is too large`).WithFix(`put only literals of one type in lists after "in"`)
 		return b.factory.NewLiteral(b.newID(), types.NullValue)
 	}
 	e = b.factory.CopyExpr(e)

@@ -119,8 +119,8 @@ func (b *binder) refuseOtherCase(column, literal ast.Expr) {
 	}
 	meant := spellAsMembers(c, string(text))
 	if canEqual(c, meant) && !b.hasLiteral(meant) {
-		b.failf("'%s' matches no value of column %s, because letter case matters; fix: write '%s'; "+
-			"or, if tables or their versions differ, list both spellings; or, if it should match nothing, compare string(%[2]s)", text, c.Name, meant)
+		b.failf("'%s' matches no value of column %s, because letter case matters", text, c.Name).
+			WithFixf("write '%s'; or, if tables or their versions differ, list both spellings; or, if it should match nothing, compare string(%s)", meant, c.Name)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // ColumnRule removes, obscures, renames or computes columns. All rules that match a table apply.
@@ -81,8 +82,9 @@ func (s selector) missingFrom(t *event.Table) bool {
 func (s selector) isGuessed() bool { return s.guessed }
 
 func (s selector) unknownColumn(t *event.Table) error {
-	return s.errorf("unknown column %q (the table has %s); fix: correct the name; "+
-		"if some tables or older rows lack the column, list all its names and set if_exists: true", s.name, listColumns(t))
+	return s.errorf("unknown column %q (the table has %s)", s.name, listColumns(t)).
+		WithFix("correct the name; " +
+			"if some tables or older rows lack the column, list all its names and set if_exists: true")
 }
 
 // treatment is an action with its settings. The zero value keeps a column.
@@ -99,7 +101,7 @@ type treatment struct {
 	guessed bool
 }
 
-func (t treatment) errorf(format string, args ...any) error {
+func (t treatment) errorf(format string, args ...any) *errcode.Message {
 	return t.rule.errorf(actionFields[t.action], format, args...)
 }
 
@@ -221,7 +223,7 @@ func projectValue(t *event.Table, key []int, selectors []selector, shape *reshap
 	}
 	if len(p.from) == 0 {
 		if !slices.ContainsFunc(selectors, selector.isGuessed) {
-			return nil, treatmentOf(t.Columns[0].Name, selectors).errorf("no column is left; fix: exclude the table in the sink's tables")
+			return nil, treatmentOf(t.Columns[0].Name, selectors).errorf("no column is left").WithFix("exclude the table in the sink's tables")
 		}
 		// A row needs a column, so the first remains as an empty string.
 		if err := p.add(0, &event.Column{Name: t.Columns[0].Name, Class: event.ClassText}, treatment{action: masked, rule: &columnRule{}}); err != nil {
@@ -272,8 +274,9 @@ func projectKey(t *event.Table, key []int, selectors []selector, shape *reshapin
 		column := &t.Columns[i]
 		how := treatmentOf(column.Name, selectors)
 		if how.action != included && how.action != hashed {
-			return nil, how.errorf("the message key needs column %q; fix: keep or hash the column, choose other key_columns, "+
-				"or set clear_key: true to publish it in keys only", column.Name)
+			return nil, how.errorf("the message key needs column %q", column.Name).
+				WithFix("keep or hash the column, choose other key_columns, " +
+					"or set clear_key: true to publish it in keys only")
 		}
 		if err := p.add(i, column, how); err != nil {
 			return nil, err
@@ -286,7 +289,7 @@ func projectKey(t *event.Table, key []int, selectors []selector, shape *reshapin
 	}
 	if to.KeyField != "" {
 		if FindColumn(p.Table, to.KeyField) >= 0 {
-			return nil, to.route.errorf("key_field", "%q collides with a key column; fix: choose another name", to.KeyField)
+			return nil, to.route.errorf("key_field", "%q collides with a key column", to.KeyField).WithFix("choose another name")
 		}
 		p.Table.Columns = append(p.Table.Columns, textColumn(to.KeyField, len(to.keyValue)))
 		p.origin = []byte(to.keyValue)

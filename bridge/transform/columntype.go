@@ -60,7 +60,7 @@ func editedColumn(c *event.Column, how treatment) (out event.Column, err error) 
 		out = truncatedColumn(c, how.length)
 	}
 	if !suits {
-		return out, how.errorf("column %q has type %s, but the rule needs a %s type other than JSON; fix: exclude the column instead", c.Name, c.SQLType, types)
+		return out, how.errorf("column %q has type %s, but the rule needs a %s type other than JSON", c.Name, c.SQLType, types).WithFix("exclude the column instead")
 	}
 	out.Nullable, out.Invisible, out.Masked = c.Nullable, c.Invisible, how.action != truncated
 	return out, nil

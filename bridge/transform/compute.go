@@ -69,7 +69,7 @@ func (p *Program) bindExpression(s *reshaping, x expression, t *event.Table, key
 		return nil
 	}
 	if slices.Contains(key, replaces) || slices.Contains(t.WithUniqueKey().Key, replaces) {
-		return x.errorf(x.field, "column %q is part of the key; fix: give the result another name", x.name)
+		return x.errorf(x.field, "column %q is part of the key", x.name).WithFix("give the result another name")
 	}
 	for _, name := range x.columns {
 		switch {
@@ -97,8 +97,8 @@ func (p *Program) bindExpression(s *reshaping, x expression, t *event.Table, key
 		return err
 	}
 	if x.compatible && c.differsFromCast(t) {
-		return x.errorf(x.field, "Connect's Cast writes another text for the type %s; fix: if consumers accept the text of SELECT, write \"%s + ''\"",
-			t.Columns[replaces].SQLType, x.Where)
+		return x.errorf(x.field, "Connect's Cast writes another text for the type %s", t.Columns[replaces].SQLType).
+			WithFixf("if consumers accept the text of SELECT, write \"%s + ''\"", x.Where)
 	}
 	s.add(c, t)
 	return nil
@@ -130,7 +130,8 @@ func (p *Program) bindInputs(c *computed, t *event.Table, selectors []selector) 
 			readable = false
 		case treatmentOf(input.Name, selectors).action == included, p.keepsResult(t, c.name):
 		case p.replayed == nil && c.rule.matches(t) && p.hidesByName(t, v.spelled):
-			return false, c.rule.errorf(c.rule.field, "the expression reads the hidden column %q; fix: if the result may be published, add keep: [%s]", v.spelled, c.name)
+			return false, c.rule.errorf(c.rule.field, "the expression reads the hidden column %q", v.spelled).
+				WithFixf("if the result may be published, add keep: [%s]", c.name)
 		default:
 			readable = false
 		}
@@ -182,7 +183,7 @@ func (c *computed) describe(t *event.Table) error {
 		scale = min(scale, maxScale)
 		column = event.Column{Type: event.TypeNewDecimal, Meta: uint16(min(max(whole+scale, 1), maxPrecision)<<8 | scale)}
 	case !known:
-		return c.rule.errorf(c.rule.field, "the result has no column type; fix: write a value of one type, and put null last in a conditional")
+		return c.rule.errorf(c.rule.field, "the result has no column type").WithFix("write a value of one type, and put null last in a conditional")
 	case c.isTextOfColumn():
 		input := &t.Columns[c.inputs[0]]
 		if !hasClass(input, event.ClassFloat, event.ClassDouble, event.ClassYear) && typeOf(input) != types.BytesType {

@@ -82,7 +82,8 @@ func (c *computed) value(r *event.Row, column *event.Column, b *Buffer) (_ event
 		}
 		var fits bool
 		if b.text, fits = appendResult(b.text, column, result); !fits {
-			return event.Value{}, errcode.SinkComputeFailed.Errorf("%s: the result does not fit %s; fix: guard the operation", c.rule.locate(c.rule.field), column.SQLType)
+			return event.Value{}, errcode.SinkComputeFailed.Errorf("%s: the result does not fit %s", c.rule.locate(c.rule.field), column.SQLType).
+				WithFix("guard the operation")
 		}
 	case input.IsNull():
 		return event.NewNull(column), nil

@@ -56,7 +56,7 @@ func (e *MissingColumnError) Unwrap() error { return e.Err }
 
 // missingColumn is errorf for a column that t lacks.
 func (e *entry) missingColumn(field, name string, t *event.Table, fix string) error {
-	return &MissingColumnError{e.errorf(field, "unknown column %q (the table has %s); fix: %s", name, listColumns(t), fix)}
+	return &MissingColumnError{e.errorf(field, "unknown column %q (the table has %s)", name, listColumns(t)).WithFix(fix)}
 }
 
 // listColumns names a table's first columns for an error.

@@ -39,8 +39,8 @@ func (p *Program) OptionalColumns(t *event.Table) (all []OptionalColumn) {
 		for _, name := range slices.Concat(r.columns, r.skipWhere.columns) {
 			c := OptionalColumn{Name: name}
 			if FindColumn(t, name) < 0 {
-				c.Lost = r.errorf("if_exists", `the table has lost column %q; fix: after a rename, filter on the new name, or hidden rows are published; also add the filter {table: %q, where: "true"}`,
-					name, t.Schema+"."+t.Name)
+				c.Lost = r.errorf("if_exists", `the table has lost column %q`, name).
+					WithFixf(`after a rename, filter on the new name, or hidden rows are published; also add the filter {table: %q, where: "true"}`, t.Schema+"."+t.Name)
 			}
 			all = append(all, c)
 		}

@@ -83,7 +83,7 @@ func (p *Program) OutboxTopics(t *event.Table, destination, defaultTopic string,
 	}
 	example := topicname.ReplaceGroups(template, slices.Repeat([]string{"x"}, r.regex.NumSubexp()+1))
 	if _, err := namer.Topic(example, t.Schema, t.Name); err != nil {
-		return "", r.errorf("topic", "%v; fix: change the outbox topic", err)
+		return "", r.errorf("topic", "%v", err).WithFix("change the outbox topic")
 	}
 	return template, nil
 }
@@ -124,7 +124,7 @@ func (r *outboxRule) bind(field, name string, t *event.Table, p *Projection) (ou
 		return c, nil
 	}
 	if c.index = slices.Index(p.from, c.index); c.index < 0 {
-		return c, r.errorf(field, "a column rule removes column %q; fix: keep the column, or name another", name)
+		return c, r.errorf(field, "a column rule removes column %q", name).WithFix("keep the column, or name another")
 	}
 	if i := slices.IndexFunc(p.edits, func(e edit) bool { return e.index == c.index }); i >= 0 {
 		c.how = p.edits[i].treatment
@@ -169,7 +169,7 @@ func (p *Program) Outbox(t *event.Table, columns Columns, encoder codec.ColumnEn
 func (o *Outbox) checkTypes(t *event.Table) error {
 	mismatch := func(c outboxColumn, want string) error {
 		column := &t.Columns[c.index]
-		return o.errorf(c.field, "column %q has type %s; fix: name %s", column.Name, column.SQLType, want)
+		return o.errorf(c.field, "column %q has type %s", column.Name, column.SQLType).WithFixf("name %s", want)
 	}
 	isInteger := func(c outboxColumn) bool { return hasClass(&t.Columns[c.index], event.ClassInt, event.ClassUint) }
 	switch {
@@ -192,7 +192,7 @@ func (o *Outbox) Compare(other *Outbox) (samePlacement, sameContent bool) {
 }
 
 // RowError returns the error for a row that is not a valid event.
-func (o *Outbox) RowError(field, problem string) error {
+func (o *Outbox) RowError(field, problem string) *errcode.Message {
 	return errcode.SinkOutboxRow.Errorf("%s: %s", o.locate(field), problem)
 }
 

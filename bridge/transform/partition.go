@@ -167,8 +167,8 @@ func (p *Partitioner) HashesKey() bool { return p.byKey || p.fallback != nil && 
 // CheckCount returns an error if the rule needs more than a topic's n partitions.
 func (p *Partitioner) CheckCount(topic string, n int32) error {
 	if needed := max(p.rule.Partition+1, p.rule.Partitions); n > 0 && n < needed {
-		return p.rule.errorf("partition", "the rule needs %d partitions, but topic %s has %d in use; "+
-			"fix: add partitions, and for a mirror set topics.partitions to the new count; or lower the number in the rule", needed, topic, n)
+		return p.rule.errorf("partition", "the rule needs %d partitions, but topic %s has %d in use", needed, topic, n).
+			WithFix("add partitions, and for a mirror set topics.partitions to the new count; or lower the number in the rule")
 	}
 	return nil
 }
@@ -292,6 +292,6 @@ func missingFromImage(e *entry, field string, c *event.Column) error {
 	if c.Virtual == event.VirtualUnsaved {
 		return unsavedColumn(e.locate(field), c)
 	}
-	return errcode.SinkRowImageIncomplete.Errorf("%s: the row image lacks column %q; "+
-		"fix: set binlog_row_image = FULL on the source; for this row, remove the rule", e.locate(field), c.Name)
+	return errcode.SinkRowImageIncomplete.Errorf("%s: the row image lacks column %q", e.locate(field), c.Name).
+		WithFix("set binlog_row_image = FULL on the source; for this row, remove the rule")
 }

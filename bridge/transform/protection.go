@@ -201,17 +201,17 @@ func hasColumn(t *event.Table, name string) bool {
 func (x *Protection) Explain(t *event.Table, why Suspicion) error {
 	name := tablefilter.Literal(t.Schema, t.Name)
 	if x.Misplaced {
-		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s is in a database that is not captured, but the published table %s has its name; "+
-			"fix: write %q; or, if that table should be published, append %q to this list", x.locateKey(x.key), x.Pattern, name, "!"+name, name)
+		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s is in a database that is not captured, but the published table %s has its name", x.locateKey(x.key), x.Pattern, name).
+			WithFixf("write %q; or, if that table should be published, append %q to this list", "!"+name, name)
 	}
 	if x.hasRule == nil {
-		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s does not exist, but the published table %s has a similar name; "+
-			"fix: write %q; or, if that table should be published, append %q to this list", x.locateKey(x.key), x.Pattern, name, "!"+name, name)
+		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s does not exist, but the published table %s has a similar name", x.locateKey(x.key), x.Pattern, name).
+			WithFixf("write %q; or, if that table should be published, append %q to this list", "!"+name, name)
 	}
 	reason := "a similar name"
 	if why == SameColumns {
 		reason = "no such rule for its columns " + strings.Join(slices.Compact(slices.Sorted(slices.Values(x.columns))), ", ")
 	}
-	return errcode.SinkRuleUnmatched.Errorf("%s: %s matches no table, but the published table %s has %s; "+
-		"fix: write table: %q; or, if the rule is for a table that will be created later, add if_exists: true", x.locate("table"), x.Pattern, name, reason, name)
+	return errcode.SinkRuleUnmatched.Errorf("%s: %s matches no table, but the published table %s has %s", x.locate("table"), x.Pattern, name, reason).
+		WithFixf("write table: %q; or, if the rule is for a table that will be created later, add if_exists: true", name)
 }

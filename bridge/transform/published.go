@@ -106,7 +106,7 @@ func (p *Program) bindRenames(s *reshaping, r *columnRule, t *event.Table, key [
 		}
 		source, published := strings.ToLower(t.Columns[i].Name), r.Rename[name]
 		if other := s.valueNames[source]; other != "" && other != published {
-			return r.errorf("rename", "column %q is renamed to both %q and %q; fix: remove one of them", t.Columns[i].Name, other, published)
+			return r.errorf("rename", "column %q is renamed to both %q and %q", t.Columns[i].Name, other, published).WithFix("remove one of them")
 		}
 		s.valueNames[source] = published
 		if !r.Compatible {
@@ -162,7 +162,7 @@ func (n Names) apply(t *event.Table) {
 func (s *reshaping) checkNames(t *event.Table) error {
 	for i := 0; s.rule != nil && i < len(t.Columns); i++ {
 		if name := t.Columns[i].Name; FindColumn(t, name) != i {
-			return s.rule.code.Errorf("%s: two columns would be published as %q; fix: rename or exclude one of them", s.rule.locateKey(s.rule.key), name)
+			return s.rule.code.Errorf("%s: two columns would be published as %q", s.rule.locateKey(s.rule.key), name).WithFix("rename or exclude one of them")
 		}
 	}
 	return nil

@@ -82,7 +82,7 @@ func (p *Program) Route(t *event.Table, destination, defaultTopic string, namer 
 		}
 		topic, err := r.topic(t, defaultTopic, groups, namer)
 		if err != nil {
-			return Routing{}, r.errorf("topic", "%v; fix: change the route's topic", err)
+			return Routing{}, r.errorf("topic", "%v", err).WithFix("change the route's topic")
 		}
 		to := Routing{Topic: topic, KeyField: r.KeyField, keyValue: r.keyValue(t, destination, local, groups), route: r}
 		if r.RenameSchemas {

@@ -145,6 +145,6 @@ func (e *entry) locateKey(key string) string {
 	return key
 }
 
-func (e *entry) errorf(field, format string, args ...any) error {
-	return e.code.Errorf("%s: %s", e.locate(field), fmt.Sprintf(format, args...))
+func (e *entry) errorf(field, format string, args ...any) *errcode.Message {
+	return e.code.Errorf("%s: %w", e.locate(field), errcode.Errorf(format, args...))
 }

@@ -83,6 +83,6 @@ func unsavedSelectors(t *event.Table, key []int) (all []selector, err error) {
 }
 
 func unsavedColumn(location string, c *event.Column) error {
-	return errcode.SinkRowImageIncomplete.Errorf("%s: snapshot rows were saved without column %q, which the rules did not need then; "+
-		"fix: restore those rules until the snapshot has ended or is canceled", location, c.Name)
+	return errcode.SinkRowImageIncomplete.Errorf("%s: snapshot rows were saved without column %q, which the rules did not need then", location, c.Name).
+		WithFix("restore those rules until the snapshot has ended or is canceled")
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 func (col *column) appendValue(dst []byte, v *event.Value) ([]byte, error) {
@@ -108,8 +109,8 @@ func (c *Codec) signed(v *event.Value, col *column) (int64, error) {
 		hint = precise + ", and a new topic, because the schemas are incompatible"
 	}
 	if c.safeguards.Has(codec.UnsignedNumbers) {
-		return 0, fmt.Errorf("column %q: a number from 2^63 would turn negative; fix: %s; or accept negative numbers with debezium: {bigint.unsigned.handling.mode: long}",
-			v.Column().Name, hint)
+		return 0, errcode.Errorf("column %q: a number from 2^63 would turn negative", v.Column().Name).
+			WithFixf("%s; or accept negative numbers with debezium: {bigint.unsigned.handling.mode: long}", hint)
 	}
 	col.loss.Report("numbers from 2^63 turn negative", hint)
 	return int64(n), err
@@ -144,10 +145,11 @@ func (c *Codec) reportInvalid(v *event.Value, col *column) error {
 	const hint = "correct such values in the source, or use codec: flat, which keeps them"
 	switch {
 	case c.fail:
-		return fmt.Errorf("column %q: the value does not fit its field type; fix: set event.converting.failure.handling.mode: warn to send null, or exclude the table", v.Column().Name)
+		return errcode.Errorf("column %q: the value does not fit its field type", v.Column().Name).
+			WithFix("set event.converting.failure.handling.mode: warn to send null, or exclude the table")
 	case c.safeguards.Has(codec.KeyDates) && !col.inValue:
-		return fmt.Errorf("column %q: a zero or invalid date, or a time outside one day, would give the row another key; "+
-			"fix: set codec: flat, or exclude the table; or let rows share a key with debezium: {event.converting.failure.handling.mode: warn}", v.Column().Name)
+		return errcode.Errorf("column %q: a zero or invalid date, or a time outside one day, would give the row another key", v.Column().Name).
+			WithFix("set codec: flat, or exclude the table; or let rows share a key with debezium: {event.converting.failure.handling.mode: warn}")
 	case c.nullsInvalid(col):
 		col.loss.Report("a zero or invalid date, or a time outside one day, becomes null", hint)
 	case v.Column().Class == event.ClassTime:

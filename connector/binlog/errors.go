@@ -10,23 +10,23 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// StopError reports that a stream cannot continue without an operator. It
-// holds the problem, its location and the fix.
+// StopError reports that a stream cannot continue without an operator. Its
+// location is in its own fields. Without a code, it has that of its cause.
 type StopError struct {
+	errcode.Message
 	Destination string
 	Schema      string // with Table, the affected table; may be empty
 	Table       string
 	File        string
 	Offset      uint64 // start of the affected event
 	GTID        event.GTID
-	What        string // the problem
-	Remedy      string // the fix
-	Err         error  // the cause; may be nil
-	OfTable     bool   // only one table is affected; other tables remain readable
-	Code        string // stable error code; if empty, the code of Err applies
+	OfTable     bool // only one table is affected; other tables remain readable
 
 	txn event.TxnID // see Transaction
 }
+
+// IsStop reports whether err is or wraps a [StopError].
+func IsStop(err error) bool { return errors.As(err, new(*StopError)) }
 
 // Transaction returns the transaction in which reading stopped. It reports false
 // unless skipping that transaction lets reading continue.
@@ -49,10 +49,7 @@ type transactionError struct {
 
 func (e *transactionError) Unwrap() error { return e.error }
 
-// ErrorCode returns Code or, if that is empty, the code of the cause.
-func (e *StopError) ErrorCode() string { return cmp.Or(e.Code, string(errcode.Of(e.Err))) }
-
-// Error returns "[CODE] problem (location); fix: advice".
+// Error returns the problem, its location and the fix.
 func (e *StopError) Error() string {
 	var location []string
 	if e.Destination != "" {
@@ -68,32 +65,21 @@ func (e *StopError) Error() string {
 			location = append(location, "GTID "+e.GTID.String())
 		}
 	}
-	return e.message(strings.Join(location, ", "))
+	return e.text(strings.Join(location, ", "))
 }
 
 // Reason returns the message without the location.
-func (e *StopError) Reason() string { return e.message("") }
+func (e *StopError) Reason() string { return e.text("") }
 
-func (e *StopError) message(location string) string {
-	s := e.What
-	if e.Err != nil {
-		s += ": " + e.Err.Error()
-	}
-	if location != "" {
-		s += " (" + location + ")"
-	}
-	if e.Remedy != "" {
-		s += "; fix: " + e.Remedy
-	}
-	return errcode.Code(e.ErrorCode()).Prefix(s)
+func (e *StopError) text(location string) string {
+	m := e.Message
+	m.Code, m.Location = errcode.Of(e), location
+	return m.Error()
 }
-
-// Unwrap returns the cause.
-func (e *StopError) Unwrap() error { return e.Err }
 
 // addPosition adds the position to errors about malformed data.
 func (l *location) addPosition(err error, start uint64) error {
-	if !errors.Is(err, ErrMalformed) || errors.As(err, new(*StopError)) {
+	if !errors.Is(err, ErrMalformed) || IsStop(err) {
 		return err
 	}
 	return fmt.Errorf("destination %s: %s:%d: %w", l.opt.Destination, l.file, start, err)
@@ -121,7 +107,7 @@ func (m *Machine) blameTransaction(err error, t EventType) error {
 
 // causedByContents reports whether the stop is about what one transaction holds.
 func (e *StopError) causedByContents() bool {
-	switch errcode.Code(e.Code) {
+	switch e.Code {
 	case errcode.BinlogStatementFormat, errcode.BinlogIncident, errcode.BinlogUnknownEvent, errcode.BinlogPartialJSON, errcode.BinlogRowImage,
 		errcode.BinlogRollbackAmbiguous, errcode.BinlogRollbackTooLarge, errcode.BinlogTransactionIncomplete, errcode.BinlogXAPurged, errcode.BinlogXASkip:
 		return true
@@ -139,7 +125,7 @@ func (m *Machine) inTransaction(err error) error {
 
 // stop returns an error about the event at start. Feed adds its transaction.
 func (l *location) stop(code errcode.Code, start uint64, problem, fix string) *StopError {
-	e := &StopError{Code: string(code), Destination: l.opt.Destination, File: l.file, Offset: start, What: problem, Remedy: fix}
+	e := &StopError{Code: code, Destination: l.opt.Destination, File: l.file, Offset: start, Problem: problem, Fix: fix}
 	if l.txn != nil {
 		e.GTID = l.txn.GTID
 	}

@@ -25,7 +25,7 @@ func (oneColumn) Table(t *TableMap) (*event.Table, error) {
 	case "sequence":
 		return nil, nil
 	case "strange":
-		return nil, &StopError{What: "column 1 cannot be decoded", Remedy: "exclude the table", OfTable: true, Err: errors.New("unknown column type 99")}
+		return nil, &StopError{Problem: "column 1 cannot be decoded", Fix: "exclude the table", OfTable: true, Err: errors.New("unknown column type 99")}
 	case "unreachable":
 		return nil, errors.New("asking information_schema: connection refused")
 	}

@@ -132,7 +132,7 @@ func TestSkipFailingTransaction(t *testing.T) {
 			if !ok || !id.Same(at) || id.GTID.IsZero() == hasGTID {
 				t.Fatalf("transaction %v, %t, want %v; error: %v", id, ok, at, err)
 			}
-			if location := fmt.Sprintf("at binlog.000001:%d", start); stop.What != "" && !strings.Contains(err.Error(), location) {
+			if location := fmt.Sprintf("at binlog.000001:%d", start); stop.Problem != "" && !strings.Contains(err.Error(), location) {
 				t.Errorf("%q lacks %s", err, location)
 			}
 
@@ -177,7 +177,7 @@ func TestStopsThatSkippingCannotCure(t *testing.T) {
 			b.addEvents(c.steps...)
 			_, err := feedStream(b.out, Options{})
 			stop := asStop(err)
-			if _, ok := stop.Transaction(); ok || err == io.EOF || stop.Code != string(c.code) {
+			if _, ok := stop.Transaction(); ok || err == io.EOF || stop.Code != c.code {
 				t.Errorf("skippable %t: %v", ok, err)
 			}
 		})

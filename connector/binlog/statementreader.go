@@ -7,7 +7,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // statementReader works out what a logged SQL statement changes. It emits nothing.
@@ -73,7 +72,7 @@ func (sr *statementReader) applyDDL(r *Raw, q *Query, start, next uint64) (*even
 	}
 	err = sr.opt.Tables.Changed(&st)
 	if stop, ok := errors.AsType[*StopError](err); ok {
-		e := sr.at.stop(errcode.Code(stop.Code), start, stop.What, stop.Remedy)
+		e := sr.at.stop(stop.Code, start, stop.Problem, stop.Fix)
 		e.Err = stop.Err
 		return nil, e
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // tableCache resolves TABLE_MAP events, and keeps what is known about tables until
@@ -121,11 +120,11 @@ func (c *tableCache) define(t *TableMap, start uint64) (*definition, error) {
 			var stop *StopError
 			switch {
 			case errors.As(err, &stop):
-				remedy := stop.Remedy
+				remedy := stop.Fix
 				if stop.OfTable && (c.opt.Unread == nil || c.opt.Unread.Decide == nil) && countable(t) != nil {
 					remedy += "; to skip and count such rows, set on_table_error: skip"
 				}
-				located := c.at.stopTable(errcode.Code(stop.Code), start, d, stop.What, remedy, stop.Err)
+				located := c.at.stopTable(stop.Code, start, d, stop.Problem, remedy, stop.Err)
 				located.OfTable = stop.OfTable
 				return nil, located
 			case errors.Is(err, ErrMalformed):

@@ -60,7 +60,7 @@ func (c *tableCache) table(t *TableMap) (*event.Table, *StopError, error) {
 		return nil, nil, failure
 	case !kept:
 		stop := *why
-		stop.Remedy += "; on_table_error: skip does not apply, because the schema history cannot record the skip"
+		stop.Fix += "; on_table_error: skip does not apply, because the schema history cannot record the skip"
 		return nil, nil, &stop
 	}
 	return table, why, nil

@@ -20,7 +20,7 @@ type halfRead struct {
 
 func (u halfRead) Table(t *TableMap) (*event.Table, error) {
 	if string(t.Table) == u.name {
-		return nil, &StopError{What: "nobody knows its columns", Remedy: "look", OfTable: u.ofTable}
+		return nil, &StopError{Problem: "nobody knows its columns", Fix: "look", OfTable: u.ofTable}
 	}
 	return u.oneColumn.Table(t)
 }
@@ -86,7 +86,7 @@ func TestUnreadI5(t *testing.T) {
 	decided := &UnreadOptions{
 		Decided: func(t *TableMap) (*StopError, error) {
 			if string(t.Table) == "lost" {
-				return &StopError{What: "decided"}, nil
+				return &StopError{Problem: "decided"}, nil
 			}
 			return nil, nil
 		},

@@ -98,9 +98,9 @@ func (h *History) encode(dst []byte) ([]byte, error) {
 	data = append(h.lineage.appendSaved(data), '}')
 	if !s.Blank && len(data) > tablepool.MaxBytes {
 		err = &binlog.StopError{
-			Code: string(errcode.SchemaHistoryTooLarge), Err: ErrTooLarge,
-			What:   fmt.Sprintf("cannot save %d bytes of table definitions (limit %d)", len(data), tablepool.MaxBytes),
-			Remedy: "split the tables over several destinations, or let lagging cursors advance",
+			Code: errcode.SchemaHistoryTooLarge, Err: ErrTooLarge,
+			Problem: fmt.Sprintf("cannot save %d bytes of table definitions (limit %d)", len(data), tablepool.MaxBytes),
+			Fix:     "split the tables over several destinations, or let lagging cursors advance",
 		}
 	}
 	return data, err

@@ -191,7 +191,7 @@ func TestHistoryBeforeBase(t *testing.T) {
 		if err != nil {
 			got = err.Error()
 			var stop *binlog.StopError
-			if !errors.As(err, &stop) || stop.Remedy == "" {
+			if !errors.As(err, &stop) || stop.Fix == "" {
 				t.Errorf("%s: %v", name, err)
 			}
 		} else {
@@ -512,7 +512,7 @@ func TestHistoryCorrupt(t *testing.T) {
 	} {
 		h := NewHistory(&box{data: []byte(data)})
 		var stop *binlog.StopError
-		if err := h.Load(t.Context()); !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "from a backup") {
+		if err := h.Load(t.Context()); !errors.As(err, &stop) || !strings.Contains(stop.Fix, "from a backup") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

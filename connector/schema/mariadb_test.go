@@ -144,7 +144,7 @@ func TestSystemVersioning(t *testing.T) {
 	}
 	_, err := b.Table(m)
 	var stop *binlog.StopError
-	if !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "exclude the table") {
+	if !errors.As(err, &stop) || !strings.Contains(stop.Fix, "exclude the table") {
 		t.Errorf("of a table that nobody knows: %v", err)
 	}
 	b = New(Options{MariaDB: true, Version: "11.8.1-MariaDB", Charsets: charsets, View: knowing(&present{err: errors.New("connection refused")}, true, nil)})

@@ -93,8 +93,8 @@ func (h *History) Load(ctx context.Context) error {
 		if err := h.decode(data); err != nil {
 			h.clear()
 			return &binlog.StopError{
-				Code: string(errcode.SchemaHistoryCorrupt), What: "cannot load the saved schema history", Err: err,
-				Remedy: "restore it from a backup",
+				Code: errcode.SchemaHistoryCorrupt, Problem: "cannot load the saved schema history", Err: err,
+				Fix: "restore it from a backup",
 			}
 		}
 	}

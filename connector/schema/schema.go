@@ -143,8 +143,8 @@ func (b *Builder) Decided(t *binlog.TableMap) (*binlog.StopError, error) {
 		return nil, err
 	}
 	return &binlog.StopError{
-		Code: string(errcode.SchemaRowsSkipped), What: "rows with this definition could not be decoded earlier and are still skipped", OfTable: true,
-		Remedy: "to read new rows again, stop binlogmq and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
+		Code: errcode.SchemaRowsSkipped, Problem: "rows with this definition could not be decoded earlier and are still skipped", OfTable: true,
+		Fix: "to read new rows again, stop binlogmq and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
 	}, nil
 }
 
@@ -197,7 +197,7 @@ func (b *Builder) Table(t *binlog.TableMap) (*event.Table, error) {
 }
 
 func stop(code errcode.Code, what, remedy string, err error) error {
-	return &binlog.StopError{Code: string(code), What: what, Remedy: remedy, Err: err, OfTable: true}
+	return &binlog.StopError{Code: code, Problem: what, Fix: remedy, Err: err, OfTable: true}
 }
 
 // isTableError reports whether err is a permanent failure of a single table.

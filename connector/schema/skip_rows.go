@@ -40,9 +40,9 @@ func (v *View) passed(n ddl.Name, definition []byte) (bool, error) {
 		}
 		if from := d.From.position(); !comparable(&from, &here) {
 			return false, &binlog.StopError{
-				Code:   string(errcode.SchemaSkipConflict),
-				What:   fmt.Sprintf("rows were skipped on another server from %s:%d, without GTIDs", from.File, from.Offset),
-				Remedy: "read from the previous server until every sink is past those rows, shut down gracefully, and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
+				Code:    errcode.SchemaSkipConflict,
+				Problem: fmt.Sprintf("rows were skipped on another server from %s:%d, without GTIDs", from.File, from.Offset),
+				Fix:     "read from the previous server until every sink is past those rows, shut down gracefully, and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
 			}
 		}
 		if d.begun(&here) && !d.over(&here) && (d.By == nil || d.By.place() != v.said) {

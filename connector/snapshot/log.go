@@ -62,7 +62,8 @@ var (
 	ErrEnded = errors.New("the snapshot is no longer requested")
 
 	// ErrQueueFull means that too many requests are waiting.
-	ErrQueueFull = errcode.SnapshotQueueFull.New("the snapshot queue is full; fix: wait for a snapshot to finish, or cancel one by its ID; list them with: binlogmq snapshot status")
+	ErrQueueFull = errcode.SnapshotQueueFull.New("the snapshot queue is full").
+			WithFix("wait for a snapshot to finish, or cancel one by its ID; list them with: binlogmq snapshot status")
 )
 
 const (

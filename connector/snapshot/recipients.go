@@ -14,7 +14,7 @@ const AnyClient = "*"
 
 // ErrUnpublished means that a request would read no table for any recipient.
 var ErrUnpublished = errcode.SnapshotRequestRejected.New(
-	"no recipient publishes any of the snapshot's tables; fix: request other tables or sinks, or add the tables to a sink's tables and reload")
+	"no recipient publishes any of the snapshot's tables").WithFix("request other tables or sinks, or add the tables to a sink's tables and reload")
 
 // Recipients returns the clients that get the request's next chunks. An empty list
 // means all.

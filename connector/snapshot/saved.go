@@ -128,8 +128,8 @@ const damagedRemedy = "restore it and the cursors from a backup"
 // stops the destination (I3), because ordinals cannot be reproduced without the
 // document.
 func Damaged(destination, name string, err error) error {
-	return &binlog.StopError{Destination: destination, Code: string(errcode.SnapshotStateCorrupt), What: fmt.Sprintf("cannot read snapshot document %q", name),
-		Remedy: damagedRemedy, Err: fmt.Errorf("%w: %w", ErrDamaged, err)}
+	return &binlog.StopError{Destination: destination, Code: errcode.SnapshotStateCorrupt, Problem: fmt.Sprintf("cannot read snapshot document %q", name),
+		Fix: damagedRemedy, Err: fmt.Errorf("%w: %w", ErrDamaged, err)}
 }
 
 // damaged calls Damaged for this destination.

@@ -66,7 +66,6 @@ func (a AddedSink) Check(ctx context.Context, source Outliner, maxTables int) er
 	if err != nil || len(found.columns) == 0 {
 		return err
 	}
-	return errcode.SinkColumnUndecided.Errorf("the new sink %s would publish columns that the other sinks hide: %s; "+
-		"fix: to remove them, add to its columns: %s; to publish them, add: %s",
-		a.Sink.Name, strings.Join(found.columns, ", "), strings.Join(found.exclude, ", "), strings.Join(found.keep, ", "))
+	return errcode.SinkColumnUndecided.Errorf("the new sink %s would publish columns that the other sinks hide: %s", a.Sink.Name, strings.Join(found.columns, ", ")).
+		WithFixf("to remove them, add to its columns: %s; to publish them, add: %s", strings.Join(found.exclude, ", "), strings.Join(found.keep, ", "))
 }

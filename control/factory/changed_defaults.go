@@ -162,9 +162,9 @@ func (c DefaultChange) Stop(publisher string, tables []connector.TableName) erro
 	if more := len(tables) - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
-	return errcode.EngineDefaultChanged.Errorf("%[1]s has published with %[2]s: %[3]s, and the default is now %[4]s, which would change the %[5]s of %[6]s; "+
-		"fix: to keep them, add to %[7]s: `%[2]s: %[3]s`; to change them, add `%[2]s: %[4]s`, %[8]s",
-		publisher, c.key, c.was, c.now, c.changes, strings.Join(names, ", "), c.place, cmp.Or(c.caveat, newTopicsCaveat))
+	return errcode.EngineDefaultChanged.Errorf("%s has published with %s: %s, and the default is now %s, which would change the %s of %s",
+		publisher, c.key, c.was, c.now, c.changes, strings.Join(names, ", ")).
+		WithFixf("to keep them, add to %s: `%s: %s`; to change them, add `%[2]s: %[4]s`, %s", c.place, c.key, c.was, c.now, cmp.Or(c.caveat, newTopicsCaveat))
 }
 
 // Describer is the part of a connector that lists the definitions of tables.

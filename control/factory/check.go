@@ -31,10 +31,11 @@ func CheckStateWritable(cfg *config.Config) error {
 		err = errors.Join(probe.Close(), os.Remove(probe.Name()))
 	}
 	if err != nil {
-		return errcode.StateAccess.Errorf("cannot write to the state directory: %w; fix: make it writable for this user, or change meta.file.directory", err)
+		return errcode.StateAccess.Errorf("cannot write to the state directory: %w", err).WithFix("make it writable for this user, or change meta.file.directory")
 	}
 	if free, err := file.FreeBytes(dir); err == nil && free < minFreeBytes {
-		return errcode.StateAccess.Errorf("only %d MiB are free in %s; fix: free at least %d MiB, or stop binlogmq and move the directory with its contents", free>>20, dir, minFreeBytes>>20)
+		return errcode.StateAccess.Errorf("only %d MiB are free in %s", free>>20, dir).
+			WithFixf("free at least %d MiB, or stop binlogmq and move the directory with its contents", minFreeBytes>>20)
 	}
 	return nil
 }

@@ -73,9 +73,8 @@ func singleQuoted(text string) string { return "'" + strings.ReplaceAll(text, "'
 
 // stop returns the error. owner has the rules that remove the columns.
 func (u *undecided) stop(s *config.Sink, owner string) error {
-	return errcode.SinkGeneratedColumn.Errorf("sink %s has published columns that are computed from hidden ones: %s; "+
-		"fix: to remove them, add to the %s's columns: %s; to keep publishing them, add: %s",
-		s.Name, strings.Join(u.columns, ", "), owner, strings.Join(u.exclude, ", "), strings.Join(u.keep, ", "))
+	return errcode.SinkGeneratedColumn.Errorf("sink %s has published columns that are computed from hidden ones: %s", s.Name, strings.Join(u.columns, ", ")).
+		WithFixf("to remove them, add to the %s's columns: %s; to keep publishing them, add: %s", owner, strings.Join(u.exclude, ", "), strings.Join(u.keep, ", "))
 }
 
 // WithFrozenColumnRules returns a destination without keep in its column rules. The digests that a

@@ -20,8 +20,8 @@ func CheckRowImage(image, fix string) error {
 	if image == "FULL" || image == "FULL_NODUP" {
 		return nil
 	}
-	return errcode.SinkFullImageRequired.Errorf("binlog_row_image is %s, so consumers would lose the columns that a write leaves out; "+
-		"fix: %s; then reconnect the clients that write; or, if consumers merge partial rows, set allow_partial_rows: true on the sink", image, fix)
+	return errcode.SinkFullImageRequired.Errorf("binlog_row_image is %s, so consumers would lose the columns that a write leaves out", image).
+		WithFixf("%s; then reconnect the clients that write; or, if consumers merge partial rows, set allow_partial_rows: true on the sink", fix)
 }
 
 // Safeguards returns those that a sink needs, and that its settings do not waive.

@@ -122,7 +122,7 @@ func ExplainLostState(cfg *config.Config, err error) error {
 		key = "meta"
 	}
 	explained := *stop
-	explained.Remedy = fmt.Sprintf("if the state has moved, correct %s (now %s) and restart, or else %s", key, StateLocation(cfg), stop.Remedy)
+	explained.Fix = fmt.Sprintf("if the state has moved, correct %s (now %s) and restart, or else %s", key, StateLocation(cfg), stop.Fix)
 	return &explained
 }
 
@@ -132,8 +132,8 @@ func ExplainStateTimeout(cfg *config.Config, err error) error {
 		if errcode.Of(err) == errcode.StateAccess {
 			err = context.DeadlineExceeded // one code is enough
 		}
-		return errcode.StateUnreachable.Errorf("ZooKeeper at %s is unreachable: %w; fix: check meta.zookeeper (servers, tls, auth) and the quorum",
-			strings.Join(z.Servers, ", "), err)
+		return errcode.StateUnreachable.Errorf("ZooKeeper at %s is unreachable: %w", strings.Join(z.Servers, ", "), err).
+			WithFix("check meta.zookeeper (servers, tls, auth) and the quorum")
 	}
 	return err
 }

@@ -43,8 +43,8 @@ func checkWorkingDirectory(cfg *config.Config) error {
 		info, err := os.Stat(existing)
 		onlyThere := err == nil && info.IsDir() && missing(dir)
 		if onlyThere || HasState(cfg, existing) {
-			return errcode.StateWrongDirectory.Errorf("there is no state in %s, but %s exists next to the configuration file; "+
-				"fix: run the command from %s, or set meta.file.directory to an absolute path", stateDirectory(cfg), existing, home)
+			return errcode.StateWrongDirectory.Errorf("there is no state in %s, but %s exists next to the configuration file", stateDirectory(cfg), existing).
+				WithFixf("run the command from %s, or set meta.file.directory to an absolute path", home)
 		}
 	}
 	return nil

@@ -87,5 +87,5 @@ func RequireTimeZone(ctx context.Context, source Describer, zone connector.Zone,
 		return err
 	}
 	problem, fix := ZoneAdvice(zone, s.Codec)
-	return errcode.SinkTimeZoneRequired.Errorf("sink %s needs time_zone for %s: %s; fix: %s", s.Name, example, problem, fix)
+	return errcode.SinkTimeZoneRequired.Errorf("sink %s needs time_zone for %s: %s", s.Name, example, problem).WithFix(fix)
 }

@@ -56,7 +56,7 @@ func findUsedAmong(ctx context.Context, broker sink.Broker, topics []string) (us
 		case !known:
 			unreadable = fmt.Errorf("the broker does not describe topic %s", topic)
 		case state.GrantCommand != "":
-			unreadable = fmt.Errorf("the sink may not read topic %s; fix: %s", topic, state.GrantCommand)
+			unreadable = errcode.Errorf("the sink may not read topic %s", topic).WithFix(state.GrantCommand)
 		case state.HasMessages():
 			counts[topic] = int32(len(state.Ends))
 		}

@@ -42,7 +42,7 @@ func CheckName(choice string) error {
 	if choice == "" || drift.IsChoice(choice) || slices.Contains(Names, choice) {
 		return nil
 	}
-	return errcode.ControlChoiceInvalid.Errorf("%w: there is no choice %.64q; fix: choose one of: %s", admin.ErrOrder, choice, strings.Join(Names, ", "))
+	return errcode.ControlChoiceInvalid.Errorf("%w: there is no choice %.64q", admin.ErrOrder, choice).WithFixf("choose one of: %s", strings.Join(Names, ", "))
 }
 
 // Choice is one way to end a failure.

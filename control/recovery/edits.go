@@ -58,8 +58,8 @@ func (p *planner) move(w *Write, s *subscription, to event.Position, reconcile R
 
 func (r Reconcile) possibleAt(at event.Position) error {
 	if r.Enabled && at.GTIDs.IsEmpty() {
-		return errcode.SinkReconcileImpossible.Errorf("--reconcile needs GTIDs, and position %s has none; "+
-			"fix: omit --reconcile, which may publish duplicates", state.PositionText(at))
+		return errcode.SinkReconcileImpossible.Errorf("--reconcile needs GTIDs, and position %s has none", state.PositionText(at)).
+			WithFix("omit --reconcile, which may publish duplicates")
 	}
 	return nil
 }

@@ -106,12 +106,12 @@ func (f *fixture) Translate(_ context.Context, c event.Cursor) (event.Position, 
 func (f *fixture) Fingerprint(_ context.Context, p event.Position) event.Position { return p }
 func (f *fixture) CheckPosition(_ context.Context, p event.Position) (bool, error) {
 	if p.Offset == resetOffset {
-		return true, &connector.StopError{Code: string(errcode.SourcePositionLost), Err: event.ErrNoPosition}
+		return true, &connector.StopError{Code: errcode.SourcePositionLost, Err: event.ErrNoPosition}
 	}
 	if p.GTIDs.ContainsSet(f.first.GTIDs) || p.File != "" && p.GTIDs.IsEmpty() && f.first.GTIDs.IsEmpty() {
 		return true, nil
 	}
-	return true, &connector.StopError{Code: string(errcode.SourceBinlogPurged), Err: event.ErrPurged}
+	return true, &connector.StopError{Code: errcode.SourceBinlogPurged, Err: event.ErrPurged}
 }
 
 func (f *fixture) save(client string, c event.Cursor) {

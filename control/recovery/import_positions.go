@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -66,7 +67,8 @@ func (e Editor) ImportPositions(added []ImportedPosition) (*PositionImport, erro
 	first := &plan.positions[0].at
 	for _, c := range plan.positions {
 		if c.at.ServerUUID != first.ServerUUID || c.at.File == "" {
-			return nil, fmt.Errorf("the cursor of %s (%s) has no position in this server's binlog; fix: let binlogmq run until the cursor is saved again, then rerun the command", c.id, state.PositionText(c.at))
+			return nil, errcode.Errorf("the cursor of %s (%s) has no position in this server's binlog", c.id, state.PositionText(c.at)).
+				WithFix("let binlogmq run until the cursor is saved again, then rerun the command")
 		}
 		if byFile {
 			c.at.GTIDs = event.GTIDSet{}
@@ -133,7 +135,8 @@ func (m *PositionImport) Write(lacksChunks func(ordinal int64) bool) (w Write, _
 			continue
 		}
 		if lacksChunks(c.ordinal) {
-			return w, fmt.Errorf("%s would resume before snapshot rows that are no longer saved; fix: first move all cursors there: binlogmq cursor set --at %s:%d", c.id, c.at.File, c.at.Offset)
+			return w, errcode.Errorf("%s would resume before snapshot rows that are no longer saved", c.id).
+				WithFixf("first move all cursors there: binlogmq cursor set --at %s:%d", c.at.File, c.at.Offset)
 		}
 		r := m.template
 		r.Cursor, r.Filter = event.Cursor{Position: c.at, Ordinal: c.ordinal}, c.filter
@@ -152,8 +155,8 @@ func assignOrdinals(positions []*cursorPosition, counted []int64) error {
 		}
 		s := p.ordinal - counted[i]
 		if fixed != nil && s != shift {
-			return fmt.Errorf("the number of changes between the cursors of %s and %s differs, because the configuration changed; "+
-				"fix: let binlogmq run until both are saved again, stop it, and rerun the command", fixed.id, p.id)
+			return errcode.Errorf("the number of changes between the cursors of %s and %s differs, because the configuration changed", fixed.id, p.id).
+				WithFix("let binlogmq run until both are saved again, stop it, and rerun the command")
 		}
 		shift, fixed = s, p
 	}
@@ -162,8 +165,8 @@ func assignOrdinals(positions []*cursorPosition, counted []int64) error {
 			p.ordinal = counted[i] + shift
 		}
 		if p.ordinal < 0 {
-			return fmt.Errorf("%s would resume before the destination's first position; "+
-				"fix: first move all cursors there, which repeats later changes: binlogmq cursor set --at %s:%d", p.id, p.at.File, p.at.Offset)
+			return errcode.Errorf("%s would resume before the destination's first position", p.id).
+				WithFixf("first move all cursors there, which repeats later changes: binlogmq cursor set --at %s:%d", p.at.File, p.at.Offset)
 		}
 	}
 	return nil

@@ -135,7 +135,7 @@ func (f *Facts) Relocated(w Write) {
 const MaxSteps = 1000
 
 // ErrEndless means that recovery makes no progress.
-var ErrEndless = errcode.EngineFailed.New("recovery does not end; fix: report this as a bug")
+var ErrEndless = errcode.EngineFailed.New("recovery does not end").WithFix("report this as a bug")
 
 // Shared sets Revision if other nodes share the store, and returns s.
 func (s *Settings) Shared(store meta.Backend, stamp state.Revision) *Settings {

@@ -162,8 +162,9 @@ func (f *Predecessor) Err() error {
 	if len(f.lines) > 0 {
 		fix = "keep that cursor with " + strings.Join(f.lines, " and ")
 	}
-	return errcode.StatePredecessor.Errorf("a new start could skip changes, because %s of deployment %s has an unused cursor for tables of this source, at %s; "+
-		"fix: %s", from.ID, f.Deployment, shortPosition(from.Record.Cursor.Position), fix)
+	return errcode.StatePredecessor.Errorf("a new start could skip changes, because %s of deployment %s has an unused cursor for tables of this source, at %s",
+		from.ID, f.Deployment, shortPosition(from.Record.Cursor.Position)).
+		WithFix(fix)
 }
 
 // shortPosition omits the GTID set where it can, because that can be very long.

@@ -73,14 +73,14 @@ func (p *planner) replay(s *subscription) Step {
 	case err != nil:
 		return Stop{err}
 	case p.unfinished(s):
-		return Stop{errcode.EngineReplayIncomplete.Errorf("the replay of %s with its previous settings did not finish; fix: check the broker", s.ID)}
+		return Stop{errcode.EngineReplayIncomplete.Errorf("the replay of %s with its previous settings did not finish", s.ID)}
 	}
 	return stopInsideTransaction(s)
 }
 
 func stopInsideTransaction(s *subscription) Step {
-	return Stop{errcode.EngineCaptureChanged.Errorf("tables or system_versioned changed while %s is inside a transaction that it cannot finish; "+
-		"fix: restore both, and exclude the table in the sink's own tables", s.ID)}
+	return Stop{errcode.EngineCaptureChanged.Errorf("tables or system_versioned changed while %s is inside a transaction that it cannot finish", s.ID).
+		WithFix("restore both, and exclude the table in the sink's own tables")}
 }
 
 // finishOldNumbering plans what a sink must do before its ordinals change.
@@ -91,8 +91,8 @@ func (p *planner) finishOldNumbering(s *subscription) Step {
 	if s.State.Fingerprint == bridge.MovedFingerprint {
 		// A message names its row by its index among the captured ones.
 		if s.State.Reconciling != nil && p.captureChanged(s) {
-			return Stop{errcode.EngineCaptureChanged.Errorf("tables or system_versioned changed before %s has compared its topics with the binlog; "+
-				"fix: restore both until it has caught up", s.ID)}
+			return Stop{errcode.EngineCaptureChanged.Errorf("tables or system_versioned changed before %s has compared its topics with the binlog", s.ID).
+				WithFix("restore both until it has caught up")}
 		}
 		return nil
 	}
@@ -108,13 +108,12 @@ func (p *planner) finishOldNumbering(s *subscription) Step {
 	case splits:
 		return stopInsideTransaction(s)
 	case moved && c.Progress > 0 && !s.InChunk && c.Open.IsZero() && !byFile(s):
-		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s is inside a transaction with an unknown GTID, and %s; "+
-			"fix: run against the previous server until a graceful shutdown", s.ID, p.serverChange(s))}
+		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s is inside a transaction with an unknown GTID, and %s", s.ID, p.serverChange(s))}
 	case unfinished && moved && p.outputChanged(s):
-		return Stop{errcode.EngineReplayImpossible.Errorf("%s: %s: %w; fix: run the previous configuration until a graceful shutdown", s.ID, p.serverChange(s), bridge.ErrUnfinished)}
+		return Stop{errcode.EngineReplayImpossible.Errorf("%s: %s: %w", s.ID, p.serverChange(s), bridge.ErrUnfinished).
+			WithFix("run the previous configuration until a graceful shutdown")}
 	case unfinished && moved && !identifiable(s) && !p.output(s).Transactional:
-		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s may have published messages after its cursor that cannot be recognized, and %s; "+
-			"fix: run against the previous server until a graceful shutdown", s.ID, p.serverChange(s))}
+		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s may have published messages after its cursor that cannot be recognized, and %s", s.ID, p.serverChange(s))}
 	case unfinished && !repeatable && (p.outputChanged(s) || !moved && !identifiable(s)):
 		return Stop{errcode.EngineReplayImpossible.Errorf("%s may have published messages after its cursor, and the snapshot rows among them are no longer saved", s.ID)}
 	case repeatable || !unclean(s) || !p.output(s).Transactional:

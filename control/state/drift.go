@@ -81,7 +81,7 @@ func (l *DriftLog) Import(ctx context.Context, exported []byte) error {
 	}
 	var document drift.Document
 	if err := json.Unmarshal(exported, &document); err != nil {
-		return errcode.CLIImportInvalid.Errorf("the drift records of destination %s are invalid: %w; fix: use the unchanged output of binlogmq cursor export", l.destination, err)
+		return errcode.CLIImportInvalid.Errorf("the drift records of destination %s are invalid: %w", l.destination, err)
 	}
 	document.Outboxes = append(document.Outboxes, kept...)
 	return saveJSON(ctx, l.store, l.destination, DriftDocument, document)

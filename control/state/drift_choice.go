@@ -65,7 +65,7 @@ func scopeOf(d *config.Destination, request *admin.RecoverRequest) (drift.Scope,
 		return scope, errcode.ControlChoiceInvalid.Errorf("%w: tables: %w", admin.ErrOrder, err)
 	}
 	if request.Choice == drift.Adopt && len(request.Tables) == 0 {
-		return scope, errcode.ControlChoiceInvalid.Errorf("%w: adopt deletes the keys of other producers; fix: name the tables with --tables", admin.ErrOrder)
+		return scope, errcode.ControlChoiceInvalid.Errorf("%w: adopt deletes the keys of other producers", admin.ErrOrder).WithFix("name the tables with --tables")
 	}
 	for i := range d.Sinks {
 		scope.Sinks[d.Sinks[i].Name] = DriftSettings(&d.Sinks[i])

@@ -159,7 +159,7 @@ func (l *DriftLog) HeldBackErrors(w drift.Describer, sink string, selected func(
 		}
 	}
 	for _, d := range admin.GroupHeldBack(records) {
-		errs = append(errs, errcode.SinkTableHeldBack.Errorf("sink %s holds back the rows of table %s: %s; fix: %s", sink, d.Table, d.Detail, d.Fix))
+		errs = append(errs, errcode.SinkTableHeldBack.Errorf("sink %s holds back the rows of table %s: %s", sink, d.Table, d.Detail).WithFix(d.Fix))
 	}
 	return errs
 }
@@ -236,7 +236,8 @@ func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Conf
 			}
 		}
 		if slices.ContainsFunc(tables, func(t connector.TableName) bool { return factory.Folded(t) == factory.Folded(name) }) {
-			stops = append(stops, errcode.SinkRuleEscaped.Errorf("sink %s has published table %s.%s, although %s; fix: %s", s.Name, name.Schema, name.Table, hold.Reason, hold.Fix))
+			stops = append(stops, errcode.SinkRuleEscaped.Errorf("sink %s has published table %s.%s, although %s", s.Name, name.Schema, name.Table, hold.Reason).
+				WithFix(hold.Fix))
 		}
 	}
 	return errors.Join(stops...)

@@ -36,8 +36,8 @@ func (k *HistoryStore) Load(ctx context.Context) ([]byte, error) {
 	case errors.Is(err, meta.ErrNotFound):
 		return nil, nil
 	case errors.Is(err, meta.ErrDamaged):
-		return nil, &connector.StopError{Destination: k.Name, Code: string(errcode.StateCorrupt), What: "the saved schema history cannot be used",
-			Remedy: "restore it from a backup", Err: err}
+		return nil, &connector.StopError{Destination: k.Name, Code: errcode.StateCorrupt, Problem: "the saved schema history cannot be used",
+			Fix: "restore it from a backup", Err: err}
 	}
 	return data, err
 }
@@ -46,9 +46,9 @@ func (k *HistoryStore) Load(ctx context.Context) ([]byte, error) {
 func (k *HistoryStore) Save(ctx context.Context, data []byte) error {
 	err := k.Store.SaveDocument(ctx, k.Name, meta.SchemaHistory, data)
 	if errors.Is(err, meta.ErrTooLarge) {
-		err = &connector.StopError{Destination: k.Name, Code: string(errcode.StateTooLarge), What: "the schema history cannot be saved",
-			Remedy: "capture fewer databases, set binlog_row_metadata=FULL on the source, or use meta.file or meta.mysql",
-			Err:    fmt.Errorf("%w: %w", schema.ErrTooLarge, err)}
+		err = &connector.StopError{Destination: k.Name, Code: errcode.StateTooLarge, Problem: "the schema history cannot be saved",
+			Fix: "capture fewer databases, set binlog_row_metadata=FULL on the source, or use meta.file or meta.mysql",
+			Err: fmt.Errorf("%w: %w", schema.ErrTooLarge, err)}
 	}
 	return err
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -87,7 +87,7 @@ func loadJSON(ctx context.Context, store meta.Documents, destination, name strin
 		return err
 	}
 	if err := json.Unmarshal(data, v); err != nil {
-		return fmt.Errorf("document %s of destination %s is %w: %w; fix: restore it from a backup", name, destination, meta.ErrDamaged, err)
+		return errcode.Errorf("document %s of destination %s is %w: %w", name, destination, meta.ErrDamaged, err).WithFix("restore it from a backup")
 	}
 	return nil
 }

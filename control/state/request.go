@@ -95,8 +95,8 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 	}
 	// For a request to all clients, the log decides, because it knows their cursors.
 	if len(clients) > 0 && r.CheckScope() != nil {
-		return fail("none of the tables %s is published by %s; fix: request other tables or sinks, or add them to the sink's tables and reload",
-			patternsText(wanted), strings.Join(o.Sinks, " or "))
+		return fail("%w", errcode.Errorf("none of the tables %s is published by %s", patternsText(wanted), strings.Join(o.Sinks, " or ")).
+			WithFix("request other tables or sinks, or add them to the sink's tables and reload"))
 	}
 	if len(o.Where) > 0 {
 		where := map[string]string{}

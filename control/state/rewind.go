@@ -3,7 +3,6 @@ package state
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -51,8 +50,8 @@ func (r *Rewind) RequireInactive(ctx context.Context) error {
 
 // RewindingError refuses to change a rewinding sink, whose state is with the rewind.
 func RewindingError(id meta.Identity) error {
-	return errcode.ControlRewindActive.Errorf("%w: %s is rewinding; fix: let it finish, or run: binlogmq sink rewind --cancel --destination %s --sink %s",
-		admin.ErrConflict, id, id.Destination, strings.TrimPrefix(id.Client, SinkPrefix))
+	return errcode.ControlRewindActive.Errorf("%w: %s is rewinding", admin.ErrConflict, id).
+		WithFixf("let it finish, or run: binlogmq sink rewind --cancel --destination %s --sink %s", id.Destination, strings.TrimPrefix(id.Client, SinkPrefix))
 }
 
 // Begin saves the second cursor, in a new epoch. The sink must be disconnected.
@@ -131,7 +130,7 @@ func (r *Rewind) Load(ctx context.Context, id meta.Identity) (*meta.Record, erro
 	}
 	_, record, err := meta.DecodeRecord(data)
 	if err != nil {
-		return nil, fmt.Errorf("the rewind of %s is %w: %w; fix: restore the state from a backup", id, meta.ErrDamaged, err)
+		return nil, errcode.Errorf("the rewind of %s is %w: %w", id, meta.ErrDamaged, err).WithFix("restore the state from a backup")
 	}
 	return record, nil
 }

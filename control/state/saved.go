@@ -102,8 +102,7 @@ func (d *Destination) Load(ctx context.Context) (_ *Saved, err error) {
 		}
 		c := &sub.Record.Cursor
 		if sub.Attached && sub.Err == nil && d.lacksChunks(ctx, sub) {
-			sub.Err = errcode.StateInconsistent.Errorf("the cursor of %s is before snapshot chunks that were already deleted; "+
-				"fix: restore the whole state from the same backup", sub.ID)
+			sub.Err = errcode.StateInconsistent.Errorf("the cursor of %s is before snapshot chunks that were already deleted", sub.ID)
 		}
 		// Without GTIDs, only the chunks tell a transaction from a chunk. If they are
 		// gone, assume a chunk, which repeats rows rather than skips them.
@@ -187,7 +186,7 @@ func (s *Saved) newSubscription(c Cursor) *Subscription {
 	}
 	var err error
 	if sub.State, err = bridge.ParseState(c.Record.Cursor.State); err != nil {
-		sub.Err = errcode.SinkStateUnreadable.Errorf("%s: %w; fix: run the version that wrote it, or restore the state from a backup", c.ID, err)
+		sub.Err = errcode.SinkStateUnreadable.Errorf("%s: %w", c.ID, err)
 	}
 	if sub.State != nil {
 		sub.Recipe, _ = sub.State.Restore(sub.State.Recipe) // bridge.PlanEpoch reports the error, if it matters

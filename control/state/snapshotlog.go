@@ -41,8 +41,8 @@ func (k *SnapshotStore) Load(ctx context.Context, name string) ([]byte, error) {
 func (k *SnapshotStore) Save(ctx context.Context, name string, data []byte) error {
 	err := k.Store.SaveDocument(ctx, k.Name, name, data)
 	if errors.Is(err, meta.ErrTooLarge) {
-		err = &connector.StopError{Destination: k.Name, Code: string(errcode.StateTooLarge), What: "the snapshot state cannot be saved",
-			Remedy: "request snapshots of fewer tables at a time, or use meta.file or meta.mysql", Err: err}
+		err = &connector.StopError{Destination: k.Name, Code: errcode.StateTooLarge, Problem: "the snapshot state cannot be saved",
+			Fix: "request snapshots of fewer tables at a time, or use meta.file or meta.mysql", Err: err}
 	}
 	return err
 }

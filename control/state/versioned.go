@@ -129,8 +129,9 @@ func (d *Destination) CheckVersioned(ctx context.Context, declaredPeriods func(c
 	case err != nil || len(tables) == 0:
 		return err
 	case d.hasCurrentRows():
-		return errcode.EngineDefaultChanged.Errorf("destination %s has published only the current rows of %s.%s, so it cannot return to system_versioned: live; "+
-			"fix: remove that line, or use raw for history rows", d.Config.Name, tables[0].Schema, tables[0].Table)
+		return errcode.EngineDefaultChanged.Errorf("destination %s has published only the current rows of %s.%s, so it cannot return to system_versioned: live",
+			d.Config.Name, tables[0].Schema, tables[0].Table).
+			WithFix("remove that line, or use raw for history rows")
 	}
 	return factory.VersionedChange(config.VersionedLive, config.VersionedCurrent).Stop("destination "+d.Config.Name, tables)
 }

@@ -21,7 +21,8 @@ import (
 func lockFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
-		return nil, errcode.StateAccess.Errorf("state directory: %w; fix: make it writable, or set meta.file.directory to a writable one and move any state there", err)
+		return nil, errcode.StateAccess.Errorf("state directory: %w", err).
+			WithFix("make it writable, or set meta.file.directory to a writable one and move any state there")
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		defer f.Close()

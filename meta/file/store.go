@@ -62,7 +62,8 @@ func Open(dir string) (*Store, error) {
 	chown := keepOwner(dir)
 	_, missing := os.Stat(dir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, errcode.StateAccess.Errorf("state directory: %w; fix: make it writable, or set meta.file.directory to a writable one and move any state there", err)
+		return nil, errcode.StateAccess.Errorf("state directory: %w", err).
+			WithFix("make it writable, or set meta.file.directory to a writable one and move any state there")
 	}
 	lock, err := lockFile(filepath.Join(dir, lockName))
 	if err != nil {
@@ -105,16 +106,17 @@ type LockedError struct {
 	PID       int // 0 if unknown
 }
 
-func (e *LockedError) Error() string {
+func (e *LockedError) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the error's code, problem and fix.
+func (e *LockedError) Unwrap() error {
 	who := "another process"
 	if e.PID > 0 {
 		who = fmt.Sprintf("process %d", e.PID)
 	}
-	return errcode.StateInUse.Prefix(fmt.Sprintf("state directory %s is in use by %s; fix: stop that process first, or use `binlogmq recover` while it runs; only a separate pipeline may use another meta.file.directory", e.Directory, who))
+	return errcode.StateInUse.Errorf("state directory %s is in use by %s", e.Directory, who).
+		WithFix("stop that process first, or use `binlogmq recover` while it runs; only a separate pipeline may use another meta.file.directory")
 }
-
-// ErrorCode returns STATE_IN_USE.
-func (e *LockedError) ErrorCode() string { return string(errcode.StateInUse) }
 
 // fileName returns the name of the identity's file.
 func fileName(id meta.Identity) (string, error) {
@@ -155,8 +157,8 @@ func (s records) Load(_ context.Context, id meta.Identity) (*meta.Record, error)
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w; fix: restore it from a backup",
-			path, id, meta.ErrDamaged, err)
+		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w", path, id, meta.ErrDamaged, err).
+			WithFix("restore it from a backup")
 	}
 	return r, nil
 }
@@ -201,7 +203,7 @@ func (s records) Save(_ context.Context, id meta.Identity, r *meta.Record) error
 func (s *Store) replace(path, tmp string, parts ...[]byte) (err error) {
 	defer func() {
 		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-			err = fmt.Errorf("%w; fix: free disk space in %s", err, s.dir)
+			err = errcode.Errorf("%w", err).WithFixf("free disk space in %s", s.dir)
 		}
 		err = errcode.StateAccess.Wrap(err)
 	}()
@@ -233,8 +235,9 @@ func (s *Store) explainMissing(err error) error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return errcode.StateAccess.Errorf("the directory was deleted or moved while in use: %w; fix: move it back; "+
-		"or create it, and restart only once status is healthy; as the process's user, run: mkdir -p %s", err, errcode.ShellWord(s.dir))
+	return errcode.StateAccess.Errorf("the directory was deleted or moved while in use: %w", err).
+		WithFixf("move it back; "+
+			"or create it, and restart only once status is healthy; as the process's user, run: mkdir -p %s", errcode.ShellWord(s.dir))
 }
 
 // syncDir makes renames and removals durable.

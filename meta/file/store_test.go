@@ -387,7 +387,7 @@ func TestDeletedDirectoryHasAFix(t *testing.T) {
 	}
 	_, listErr := s.List(t.Context(), "")
 	for _, err := range []error{listErr, s.Save(t.Context(), shop, sample(1)), s.SaveDocument(t.Context(), "shop", meta.SchemaHistory, []byte("{}"))} {
-		if _, fix := errcode.Split(errcode.Text(err)); errcode.Of(err) != errcode.StateAccess || !strings.Contains(fix, "mkdir -p "+dir) {
+		if fix := errcode.Describe(err).Fix; errcode.Of(err) != errcode.StateAccess || !strings.Contains(fix, "mkdir -p "+dir) {
 			t.Error(err)
 		}
 	}

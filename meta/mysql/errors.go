@@ -96,5 +96,5 @@ func (s *Store) explain(err error) error {
 		code, fix = errcode.StateAccess, "set max_allowed_packet to at least 1 MiB"
 	}
 	fix = cmp.Or(mysqldial.TLSFix(err, "meta.mysql.tls"), fix)
-	return code.Errorf("state database at %s: %w; fix: %s", strings.Join(s.opt.Address, ", "), err, fix)
+	return code.Errorf("state database at %s: %w", strings.Join(s.opt.Address, ", "), err).WithFix(fix)
 }

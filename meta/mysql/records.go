@@ -33,7 +33,8 @@ const matchKey = "kind = %s AND destination = %s AND name = %s"
 func cursorKey(id meta.Identity) key { return key{cursorKind, id.Destination, id.Client} }
 
 func (k key) corrupt(cause error) error {
-	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v; fix: restore the state from a backup", k.kind, k.destination, k.name, meta.ErrDamaged, cause)
+	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v", k.kind, k.destination, k.name, meta.ErrDamaged, cause).
+		WithFix("restore the state from a backup")
 }
 
 func (s *records) Load(ctx context.Context, id meta.Identity) (*meta.Record, error) {

@@ -85,8 +85,9 @@ func (v *canalView) left(ctx context.Context, id meta.Identity) error {
 		return err
 	}
 	if c, err := canalzk.ParseCursor(was.data); err == nil && c.ServerID != 0 { // else it is of an earlier installation of ours, or says nothing
-		return errcode.StateCanalCursor.Errorf("Canal has a cursor of %s at %s:%d (%s), but binlogmq has none; fix: run binlogmq cursor import-canal; "+
-			"or delete the ZooKeeper node %s to start as a new client", id, c.File, c.Offset, c.Timestamp.UTC().Format(time.RFC3339), at)
+		return errcode.StateCanalCursor.Errorf("Canal has a cursor of %s at %s:%d (%s), but binlogmq has none", id, c.File, c.Offset, c.Timestamp.UTC().Format(time.RFC3339)).
+			WithFixf("run binlogmq cursor import-canal; "+
+				"or delete the ZooKeeper node %s to start as a new client", at)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -213,7 +214,7 @@ func (v *canalView) list(ctx context.Context, dir string) error {
 		v.since[at] = time.Now()
 	}
 	if time.Since(v.since[at]) > 2*s.opt.SessionTimeout.Value() {
-		return fmt.Errorf("another process also advertises %s; fix: give each its own canal.advertise", v.o.Address)
+		return errcode.Errorf("another process also advertises %s", v.o.Address).WithFix("give each its own canal.advertise")
 	}
 	return nil
 }
@@ -239,8 +240,8 @@ func (v *canalView) running(ctx context.Context, destination string, l *lease, t
 			return false, nil
 		}
 		r, _ := canalzk.ParseRunning(n.data)
-		return false, fmt.Errorf("another server, at %q, says that it serves destination %s, and Canal's cluster clients go there; "+
-			"fix: stop it, or change canal.zookeeper_root", r.Address, destination)
+		return false, errcode.Errorf("another server, at %q, says that it serves destination %s, and Canal's cluster clients go there", r.Address, destination).
+			WithFix("stop it, or change canal.zookeeper_root")
 	case l == nil || l.Err() != nil:
 		return false, v.remove(ctx, destination)
 	}

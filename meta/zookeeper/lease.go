@@ -258,7 +258,8 @@ func (s *Store) try(ctx context.Context, destination string) (_ *lease, changed 
 	}
 	n, err := strconv.ParseInt(string(last.data), 10, 64)
 	if err != nil || n < 0 {
-		return nil, nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s holds %.40q, not a lease epoch; fix: set it to the highest epoch in the logs", termAt, last.data)
+		return nil, nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s holds %.40q, not a lease epoch", termAt, last.data).
+			WithFix("set it to the highest epoch in the logs")
 	}
 	term := n + 1
 	text, err := json.Marshal(owner{Node: s.opt.Node, Epoch: term, Since: time.Now().UTC()})

@@ -231,8 +231,8 @@ func (s *Store) Health() error {
 	if status.Connected {
 		return nil
 	}
-	return errcode.StateUnreachable.Errorf("ZooKeeper is unreachable since %s; fix: check meta.zookeeper and the quorum; binlogmq reconnects automatically",
-		status.Since.UTC().Format(time.RFC3339))
+	return errcode.StateUnreachable.Errorf("ZooKeeper is unreachable since %s", status.Since.UTC().Format(time.RFC3339)).
+		WithFix("check meta.zookeeper and the quorum; binlogmq reconnects automatically")
 }
 
 // String returns the servers and root path for display.
@@ -336,17 +336,17 @@ func unreachable(err error) bool {
 
 // explain says what to do about an error of the client.
 func (s *Store) explain(err error, at string) error {
-	switch {
+	switch mismatch := s.dialer.Mismatch(); {
 	case errors.Is(err, errClosed), errors.Is(err, context.Canceled):
 		return err
 	case errcode.Of(err) == errcode.StateUnreachable:
 		return err
-	case s.dialer.Mismatch() != "" && (unreachable(err) || errors.Is(err, context.DeadlineExceeded)):
-		return errcode.StateUnreachable.Errorf("ZooKeeper at %s: %w: %s", strings.Join(s.opt.Servers, ", "), zk.ErrNoServer, s.dialer.Mismatch())
+	case mismatch != nil && (unreachable(err) || errors.Is(err, context.DeadlineExceeded)):
+		return errcode.StateUnreachable.Errorf("ZooKeeper at %s: %w: %w", strings.Join(s.opt.Servers, ", "), zk.ErrNoServer, mismatch)
 	case unreachable(err):
 		return errcode.StateUnreachable.Errorf("ZooKeeper at %s is unreachable: %w", strings.Join(s.opt.Servers, ", "), err)
 	case errors.Is(err, zk.ErrNoAuth), errors.Is(err, zk.ErrInvalidACL):
-		return errcode.StateAccess.Errorf("ZooKeeper node %s: %w; fix: set meta.zookeeper.auth to the user that created it, or change meta.zookeeper.root", at, err)
+		return errcode.StateAccess.Errorf("ZooKeeper node %s: %w", at, err).WithFix("set meta.zookeeper.auth to the user that created it, or change meta.zookeeper.root")
 	}
 	return errcode.StateAccess.Wrap(fmt.Errorf("ZooKeeper node %s: %w", at, err))
 }
@@ -419,8 +419,8 @@ func (s records) Load(ctx context.Context, id meta.Identity) (*meta.Record, erro
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w; fix: restore it from a backup",
-			at, id, meta.ErrDamaged, err)
+		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w", at, id, meta.ErrDamaged, err).
+			WithFix("restore it from a backup")
 	}
 	return r, nil
 }
@@ -548,8 +548,8 @@ func pack(data []byte) ([]byte, error) {
 		return nil, err
 	}
 	if b.Len() > maxNode {
-		return nil, errcode.StateTooLarge.Errorf("the cursor tracks too many partitions: it takes %d bytes compressed, and a ZooKeeper node holds %d; fix: "+
-			"split the sink's tables over several sinks, or keep cursors in files (meta.file)", b.Len(), maxNode)
+		return nil, errcode.StateTooLarge.Errorf("the cursor tracks too many partitions: it takes %d bytes compressed, and a ZooKeeper node holds %d", b.Len(), maxNode).
+			WithFix("split the sink's tables over several sinks, or keep cursors in files (meta.file)")
 	}
 	return b.Bytes(), nil
 }

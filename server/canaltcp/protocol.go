@@ -2,13 +2,13 @@ package canaltcp
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Error codes of an ack packet.
@@ -120,7 +120,7 @@ const (
 func endMessages(buf []byte, more int) error {
 	size := len(buf) - 4 + more
 	if size > math.MaxInt32 {
-		return fmt.Errorf("packet of %d bytes exceeds the Canal protocol limit of %d; fix: exclude the table, or write smaller transactions", size, math.MaxInt32)
+		return errcode.Errorf("packet of %d bytes exceeds the Canal protocol limit of %d", size, math.MaxInt32).WithFix("exclude the table, or write smaller transactions")
 	}
 	canalwire.PutLength(buf, messagesBody, lengthSize, len(buf)-messagesBody+more)
 	binary.BigEndian.PutUint32(buf, uint32(size))

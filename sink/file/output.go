@@ -35,7 +35,7 @@ func openOutput(opt *Options) (*output, error) {
 	}
 	o, err := openPath(opt)
 	if err != nil && errcode.Of(err) == "" {
-		err = errcode.FileOpenFailed.Errorf("cannot open %s: %w; fix: check file.path, its directory and their permissions", path, err)
+		err = errcode.FileOpenFailed.Errorf("cannot open %s: %w", path, err).WithFix("check file.path, its directory and their permissions")
 	}
 	return o, err
 }
@@ -91,7 +91,7 @@ func (o *output) prepare(opt *Options) error {
 	o.linked = isLinked(info)
 	if err := lock(int(o.f.Fd()), opt.Probe); err != nil {
 		if errors.Is(err, unix.EWOULDBLOCK) {
-			return errcode.FileInUse.Errorf("%s is %w; fix: give each sink its own file", path, ErrInUse)
+			return errcode.FileInUse.Errorf("%s is %w", path, ErrInUse)
 		}
 		return fmt.Errorf("lock: %w", err)
 	}
@@ -153,7 +153,7 @@ func wholeLines(r io.ReaderAt, size int64, values bool) (int64, error) {
 		return 0, err
 	}
 	if !bytes.HasPrefix([]byte(lineStart), buf[:n]) {
-		return 0, errcode.FileForeignContent.Errorf("the file ends with another program's incomplete line at byte %d; fix: move the file away, or end that line", end)
+		return 0, errcode.FileForeignContent.Errorf("the file ends with another program's incomplete line at byte %d", end)
 	}
 	return end, nil
 }
@@ -203,17 +203,17 @@ func (o *output) close(failed bool) {
 }
 
 func noReader(path string, err error) error {
-	return errcode.FileNoReader.Errorf("pipe %s has no reader: %w; fix: start the reader", path, err)
+	return errcode.FileNoReader.Errorf("pipe %s has no reader: %w", path, err)
 }
 
 // writeError adds a code and a fix to the error of a write or sync.
 func (o *output) writeError(err error) error {
 	switch {
 	case !errors.Is(err, syscall.EPIPE):
-		return errcode.FileWriteFailed.Errorf("cannot write to %s: %w; fix: check the disk and its free space", o.name, err)
+		return errcode.FileWriteFailed.Errorf("cannot write to %s: %w", o.name, err)
 	case o.stdout:
 		// Unlike a named pipe, a shell pipe can never get a new reader.
-		return permanentError{errcode.FilePipeClosed.Errorf("the reader of standard output has exited: %w; fix: restart the pipeline, or write to a file", err)}
+		return permanentError{errcode.FilePipeClosed.Errorf("the reader of standard output has exited: %w", err)}
 	}
 	return noReader(o.name, err)
 }

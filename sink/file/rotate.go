@@ -23,7 +23,7 @@ func (o *output) reopenIfRotated(opt *Options) (reopened bool, err error) {
 		return false, o.writeError(err)
 	}
 	if o.stdout && !isLinked(open) {
-		return false, permanentError{errcode.FileDeleted.New("standard output is a deleted file; fix: restart, and name the file in file.path to allow rotation")}
+		return false, permanentError{errcode.FileDeleted.New("standard output is a deleted file")}
 	}
 	if !o.regular {
 		return false, nil

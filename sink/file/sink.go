@@ -12,6 +12,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -310,7 +311,7 @@ func (s *Sink) Status() sink.Status {
 // Check reports the current error of the output, if any.
 func (s *Sink) Check(context.Context, ...string) []sink.Finding {
 	if st := s.Status(); st.Err != nil {
-		return []sink.Finding{{Severity: sink.SeverityError, What: st.Err.Error(), Where: s.opt.Path}}
+		return []sink.Finding{finding.FromError(sink.SeverityError, s.opt.Path, st.Err)}
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/internal/findings"
@@ -52,7 +53,7 @@ func (s *Sink) Check(ctx context.Context, topics ...string) []sink.Finding {
 	var ask []string
 	for _, name := range topics {
 		if err := checkTopicName(name); err != nil {
-			c.add(sink.SeverityError, "topic "+name, err.Error(), "change the sink's topic template")
+			c.addError(sink.SeverityError, "topic "+name, err, "change the sink's topic template")
 			continue
 		}
 		ask = append(ask, name)
@@ -62,7 +63,7 @@ func (s *Sink) Check(ctx context.Context, topics ...string) []sink.Finding {
 	}
 	res, err := askMetadata(ctx, s.admin, ask)
 	if err != nil {
-		c.fail(errcode.KafkaUnreachable, c.cluster(), "failed to read metadata: "+err.Error(), "")
+		c.addError(sink.SeverityError, c.cluster(), errcode.KafkaUnreachable.Errorf("failed to read metadata: %w", err), "")
 		return c.result()
 	}
 	slices.SortFunc(res.Topics, func(a, b metadata.ResponseTopic) int { return strings.Compare(a.Name, b.Name) })
@@ -96,13 +97,19 @@ type checker struct {
 	level int16 // of metadata.version, the highest of the brokers; 0: not known
 }
 
-func (c *checker) add(severity, where, what, remedy string) {
-	what, advice := errcode.Split(what) // an error carries its own remedy
-	c.found = append(c.found, sink.Finding{Severity: severity, What: what, Where: where, Remedy: cmp.Or(advice, remedy)})
+func (c *checker) add(severity finding.Severity, where, what, remedy string) {
+	c.found = append(c.found, sink.Finding{Severity: severity, Message: what, Location: where, Fix: remedy})
+}
+
+// addError records err. remedy applies unless err has its own fix.
+func (c *checker) addError(severity finding.Severity, where string, err error, remedy string) {
+	f := finding.FromError(severity, where, err)
+	f.Fix = cmp.Or(f.Fix, remedy)
+	c.found = append(c.found, f)
 }
 
 func (c *checker) fail(code errcode.Code, where, what, remedy string) {
-	c.add(sink.SeverityError, where, code.Prefix(what), remedy)
+	c.addError(sink.SeverityError, where, code.New(what).WithFix(remedy), "")
 }
 
 // result returns the findings, with one for each problem that topics share.
@@ -151,7 +158,7 @@ func (c *checker) brokers() (any bool) {
 		severity = sink.SeverityError
 	}
 	for _, f := range faults {
-		c.add(severity, "broker "+f.addr, f.err.Error(), "start the broker, or correct kafka.brokers or kafka.tls")
+		c.addError(severity, "broker "+f.addr, f.err, "start the broker, or correct kafka.brokers or kafka.tls")
 	}
 	return any
 }
@@ -175,10 +182,10 @@ func (c *checker) producerID() {
 	var code *wire.Error
 	switch {
 	case errors.As(err, &code) && code.Code == wire.CodeClusterNotAuth:
-		c.fail(errcode.KafkaAccessDenied, c.cluster(), "failed to get a producer ID: "+err.Error(),
+		c.addError(sink.SeverityError, c.cluster(), errcode.KafkaAccessDenied.Errorf("failed to get a producer ID: %w", err),
 			c.s.commands.grantProducerID())
 	case err != nil:
-		c.fail(errcode.KafkaUnreachable, c.cluster(), "failed to get a producer ID: "+err.Error(), "")
+		c.addError(sink.SeverityError, c.cluster(), errcode.KafkaUnreachable.Errorf("failed to get a producer ID: %w", err), "")
 	}
 }
 
@@ -288,7 +295,7 @@ func (c *checker) missing(res *metadata.Response, name string) {
 	}
 	switch {
 	case err != nil:
-		c.add(sink.SeverityWarning, where, "failed to check whether the topic can be created: "+err.Error(), "")
+		c.addError(sink.SeverityWarning, where, fmt.Errorf("failed to check whether the topic can be created: %w", err), "")
 	case r.ErrorCode == wire.CodeNoError:
 		c.plannedTopic(res, where, r)
 		if r.shortLag != "" {
@@ -367,7 +374,7 @@ func (c *checker) settings(res *metadata.Response, name string, replicas int, ad
 		c.cursorPolicy(name, conf)
 	}
 	if err != nil {
-		c.add(sink.SeverityWarning, where, "the topic's settings cannot be read ("+err.Error()+"): the size limit is unknown until the broker rejects a message",
+		c.addError(sink.SeverityWarning, where, fmt.Errorf("the topic's settings cannot be read (%w): the size limit is unknown until the broker rejects a message", err),
 			c.s.commands.grant(name, "DescribeConfigs"))
 		return
 	}

@@ -33,7 +33,7 @@ func (c *checker) leaders(topics []string) bool {
 	}
 	for i, err := range errs {
 		if err != nil {
-			c.add(severity, "broker "+addrs[i], err.Error(), wire.AdvertisedFix)
+			c.addError(severity, "broker "+addrs[i], err, wire.AdvertisedFix)
 		}
 	}
 	return reachable

@@ -29,7 +29,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 	ctx := ctxFor(t, patience)
 	for _, topics := range [][]string{nil, {"existing"}, {"new"}} {
 		found := s.Check(ctx, topics...)
-		if len(found) != 1 || found[0].Severity != sink.SeverityError || !strings.Contains(found[0].Remedy, "advertised.listeners") {
+		if len(found) != 1 || found[0].Severity != sink.SeverityError || !strings.Contains(found[0].Fix, "advertised.listeners") {
 			t.Errorf("topics %q: %+v", topics, found)
 		}
 	}
@@ -62,7 +62,7 @@ func TestControllerPortIsNamed(t *testing.T) {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(wire.ProduceKey, -1)
 	s := newSink(t, at(fakeCluster(t, kfake.NumBrokers(1), kfake.MaxVersions(versions)).ListenAddrs()))
-	if found := s.Check(ctxFor(t, patience)); len(found) != 1 || !strings.Contains(found[0].Remedy, "a broker's port") {
+	if found := s.Check(ctxFor(t, patience)); len(found) != 1 || !strings.Contains(found[0].Fix, "a broker's port") {
 		t.Errorf("%+v", found)
 	}
 }

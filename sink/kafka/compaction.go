@@ -60,8 +60,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 		case err != nil && !errors.As(err, &code):
 			return c.result() // Check reports unreachable brokers
 		case compacts(configs):
-			c.add(sink.SeverityError, "topic "+name,
-				errcode.KafkaCompactedTopic.Prefix("the topic is compacted, so Kafka will reject or discard "+contents[name]),
+			c.fail(errcode.KafkaCompactedTopic, "topic "+name, "the topic is compacted, so Kafka will reject or discard "+contents[name],
 				s.commands.alter(name, configCleanup+"=delete"))
 		case err != nil && *s.o.Topics.Create && compacts(s.topicAdmin.configured(name).Configs):
 			c.add(sink.SeverityWarning, "topic "+name,

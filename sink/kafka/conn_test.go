@@ -24,6 +24,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 	"github.com/binlogmq/binlogmq/test/testenv/lockedbuf"
@@ -115,7 +116,7 @@ func TestTLSAndSASL(t *testing.T) {
 				TLSConfig: conf,
 			})
 			found := s.Check(ctxFor(t, patience))
-			if !hasError(found) || !strings.Contains(found[0].What, "KAFKA_AUTHENTICATION") || !strings.Contains(found[0].Remedy, "sasl") {
+			if !hasError(found) || !strings.Contains(found[0].Summary(), "KAFKA_AUTHENTICATION") || !strings.Contains(found[0].Fix, "sasl") {
 				t.Errorf("findings %+v", found)
 			}
 			_, err := s.Partitions(ctxFor(t, 100*time.Millisecond), "shop")
@@ -128,7 +129,7 @@ func TestTLSAndSASL(t *testing.T) {
 					t.Fatalf("status %+v", s.Status())
 				}
 			}
-			for _, text := range []string{err.Error(), auth.Error(), found[0].What} {
+			for _, text := range []string{err.Error(), auth.Error(), found[0].Summary()} {
 				if strings.Contains(text, "wrong-word") {
 					t.Errorf("the password shows: %s", text)
 				}
@@ -143,13 +144,13 @@ func TestTLSAndSASL(t *testing.T) {
 	})
 	t.Run("no TLS", func(t *testing.T) {
 		s := newSink(t, at(cl.ListenAddrs()))
-		if found := s.Check(ctxFor(t, patience)); !hasError(found) || !strings.Contains(found[0].What+found[0].Remedy, "TLS") && !strings.Contains(found[0].What, "tls") {
+		if found := s.Check(ctxFor(t, patience)); !hasError(found) || !strings.Contains(found[0].Summary()+found[0].Fix, "TLS") && !strings.Contains(found[0].Summary(), "tls") {
 			t.Errorf("findings %+v", found)
 		}
 	})
 	t.Run("unknown authority", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: cl.ListenAddrs(), TLSConfig: &tls.Config{}})
-		if found := s.Check(ctxFor(t, patience)); !hasError(found) || !strings.Contains(found[0].What, "certificate") {
+		if found := s.Check(ctxFor(t, patience)); !hasError(found) || !strings.Contains(found[0].Summary(), "certificate") {
 			t.Errorf("findings %+v", found)
 		}
 	})
@@ -189,10 +190,10 @@ func TestCheck(t *testing.T) {
 		}
 	}
 	ctx := ctxFor(t, patience)
-	expect := func(t *testing.T, found []sink.Finding, severity, where, what string) {
+	expect := func(t *testing.T, found []sink.Finding, severity finding.Severity, where, what string) {
 		t.Helper()
 		for _, f := range found {
-			if f.Severity == severity && strings.Contains(f.Where, where) && strings.Contains(f.What, what) {
+			if f.Severity == severity && strings.Contains(f.Location, where) && strings.Contains(f.Summary(), what) {
 				return
 			}
 		}
@@ -220,7 +221,7 @@ func TestCheck(t *testing.T) {
 	t.Run("a shared problem is reported once", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}})
 		found := s.Check(ctx, "e", "d", "c", "b", "a")
-		if len(found) != 1 || found[0].Where != "5 topics: a, b, c and 2 more" {
+		if len(found) != 1 || found[0].Location != "5 topics: a, b, c and 2 more" {
 			t.Errorf("findings %+v", found)
 		}
 	})
@@ -266,7 +267,7 @@ func TestCheck(t *testing.T) {
 	})
 	t.Run("nobody there", func(t *testing.T) {
 		s := newSink(t, at([]string{"127.0.0.1:1"}))
-		if found := s.Check(ctx); len(found) != 1 || found[0].Severity != sink.SeverityError || found[0].Remedy == "" {
+		if found := s.Check(ctx); len(found) != 1 || found[0].Severity != sink.SeverityError || found[0].Fix == "" {
 			t.Errorf("findings %+v", found)
 		}
 	})

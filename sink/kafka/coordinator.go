@@ -95,9 +95,9 @@ func transactionError(c commands, what, id string, code int16) error {
 	err := fmt.Errorf("kafka: %s transactional id %s: %w", what, id, &wire.Error{Code: code})
 	switch code {
 	case wire.CodeTransactionalIDNotAuth:
-		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, c.grantTransactions(id))
+		err = errcode.KafkaAccessDenied.Errorf("%w", err).WithFix(c.grantTransactions(id))
 	case wire.CodeInvalidTxnTimeout:
-		err = errcode.KafkaOptionsInvalid.Errorf("%w; fix: set kafka.transaction_timeout to no more than the brokers' transaction.max.timeout.ms", err)
+		err = errcode.KafkaOptionsInvalid.Errorf("%w", err).WithFix("set kafka.transaction_timeout to no more than the brokers' transaction.max.timeout.ms")
 	}
 	if !wire.Retriable(code) {
 		return &finalError{err}
@@ -160,7 +160,7 @@ func (co *coordinator) add(ctx context.Context, producerID int64, epoch int16, l
 			}
 			bad = co.responseError(fmt.Sprintf("adding topic %s partition %d to the transaction of", t.Name, p.PartitionIndex), p.ErrorCode)
 			if p.ErrorCode == wire.CodeTopicNotAuthorized {
-				bad = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", bad, co.s.commands.grant(t.Name, "Write"))
+				bad = errcode.KafkaAccessDenied.Errorf("%w", bad).WithFix(co.s.commands.grant(t.Name, "Write"))
 			}
 		}
 	}

@@ -34,7 +34,7 @@ const (
 )
 
 func stopError(code errcode.Code, id wire.PartitionID, cause error, remedy string) error {
-	return &wire.DeliveryError{Code: string(code), Topic: id.Topic, Partition: id.Partition, Err: cause, Remedy: remedy}
+	return &wire.DeliveryError{Code: code, Topic: id.Topic, Partition: id.Partition, Err: cause, Fix: remedy}
 }
 
 func invalidState(cause error) error {
@@ -49,7 +49,8 @@ func fewPartitions(topic string, was int32, now int) error {
 // possiblyLost is the error for a partition that ends too early, while it may
 // still be a new leader that is catching up. Unlike refusal's, it is retried.
 func possiblyLost(v verdict) error {
-	return errcode.KafkaMessagesLost.Errorf("%w: %s; fix: wait a minute in case a new leader is catching up; then follow the drift record in `binlogmq status`", ErrLostMessages, v.why)
+	return errcode.KafkaMessagesLost.Errorf("%w: %s", ErrLostMessages, v.why).
+		WithFix("wait a minute in case a new leader is catching up; then follow the drift record in `binlogmq status`")
 }
 
 // refusal returns the error for an unsuccessful search.

@@ -24,7 +24,7 @@ func producerIDError(c commands, code int16) error {
 	}
 	err := fmt.Errorf("kafka: get producer ID: %w", &wire.Error{Code: code})
 	if code == wire.CodeClusterNotAuth {
-		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, c.grantProducerID())
+		err = errcode.KafkaAccessDenied.Errorf("%w", err).WithFix(c.grantProducerID())
 	}
 	if !wire.Retriable(code) {
 		return &finalError{err}

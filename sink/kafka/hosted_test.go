@@ -106,7 +106,7 @@ func TestCheckValidatesTheMarkerTopic(t *testing.T) {
 		t.Run(forbidden, func(t *testing.T) {
 			_, g := hosted(t, 1, gateway.Rules{ForbiddenConfigs: []string{forbidden}})
 			found := newSink(t, at([]string{g.Addr})).Check(ctxFor(t, patience), "shop")
-			if slices.ContainsFunc(found, func(f sink.Finding) bool { return strings.Contains(f.Where, markerTopic) }) != want {
+			if slices.ContainsFunc(found, func(f sink.Finding) bool { return strings.Contains(f.Location, markerTopic) }) != want {
 				t.Errorf("findings: %v", found)
 			}
 		})

@@ -520,7 +520,7 @@ func TestSecurity(t *testing.T) {
 	t.Run("wrong password", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: []string{k.SASLTLS}, SASL: &config.SASL{Mechanism: "scram-sha-512", User: k.User, Password: "wrong-word"}, TLSConfig: conf})
 		found := s.Check(ctx)
-		if !hasError(found) || strings.Contains(fmt.Sprint(found), "wrong-word") || !strings.Contains(found[0].What, "KAFKA_AUTHENTICATION") {
+		if !hasError(found) || strings.Contains(fmt.Sprint(found), "wrong-word") || !strings.Contains(found[0].Summary(), "KAFKA_AUTHENTICATION") {
 			t.Errorf("findings %+v", found)
 		}
 	})
@@ -528,7 +528,7 @@ func TestSecurity(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSink(t, Options{Brokers: []string{addr}, RequestTimeout: config.Duration(6 * time.Second)})
 			found := s.Check(ctx)
-			if !hasError(found) || !strings.Contains(found[0].What+found[0].Remedy, strings.Fields(name)[1]) {
+			if !hasError(found) || !strings.Contains(found[0].Summary()+found[0].Fix, strings.Fields(name)[1]) {
 				t.Errorf("findings %+v", found)
 			}
 		})
@@ -582,11 +582,11 @@ func TestTopicsThatKafkaTakesForOne(t *testing.T) {
 	}
 	reported := false
 	for _, f := range s.Check(ctx, other) {
-		if f.Where != "topic "+other {
+		if f.Location != "topic "+other {
 			continue
 		}
 		reported = true
-		if f.Severity != sink.SeverityError || !strings.Contains(f.What, one) || !strings.Contains(f.Remedy, "with a route") || strings.Contains(f.Remedy, "--create") {
+		if f.Severity != sink.SeverityError || !strings.Contains(f.Summary(), one) || !strings.Contains(f.Fix, "with a route") || strings.Contains(f.Fix, "--create") {
 			t.Errorf("%+v", f)
 		}
 	}

@@ -29,7 +29,7 @@ func TestTheOnlyConfiguredBrokerIsGone(t *testing.T) {
 	}
 	found := comparison.Check(ctx, Sequenced)
 	isWarning := func(f sink.Finding) bool {
-		return f.Where == "broker "+o.Brokers[0] && f.Severity == sink.SeverityWarning
+		return f.Location == "broker "+o.Brokers[0] && f.Severity == sink.SeverityWarning
 	}
 	if !slices.ContainsFunc(found, isWarning) {
 		t.Errorf("the check of a reload does not merely warn of the broker: %+v", found)

@@ -73,7 +73,7 @@ func (ses *session) recordTooLarge(bt *batch, size int) error {
 	if ses.s.o.Compression == "none" && !ses.s.o.GzipLarge {
 		remedy += ", or enable compression"
 	}
-	err := errcode.KafkaMessageTooLarge.Errorf("%w (%d bytes; %s), topic %s; fix: %s", ErrRecordTooLarge, size, limit, l.t.name, remedy)
+	err := errcode.KafkaMessageTooLarge.Errorf("%w (%d bytes; %s), topic %s", ErrRecordTooLarge, size, limit, l.t.name).WithFix(remedy)
 	return &sink.TooLargeError{Sequence: m.Sequence, SubIndex: m.SubIndex, Err: err, Excess: excess}
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"sync/atomic"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
@@ -132,12 +133,13 @@ func (m *markerClient) explain(err error) error {
 	case err == nil || errors.As(err, new(*wire.AuthError)):
 		return err
 	case errors.Is(err, wire.ErrNotReadable) || hasCode(err, wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth):
-		return fmt.Errorf("kafka: %w: access to topic %s denied; fix: %s", sink.ErrMarkerUnavailable, markerTopic, m.commands.grant(markerTopic, "Create", "Read", "Write"))
+		return errcode.Errorf("kafka: %w: access to topic %s denied", sink.ErrMarkerUnavailable, markerTopic).
+			WithFix(m.commands.grant(markerTopic, "Create", "Read", "Write"))
 	case errors.As(err, &unsupported):
 		return fmt.Errorf("kafka: %w: %w", sink.ErrMarkerUnavailable, unsupported.Err)
 	case errors.As(err, &code) && !wire.Retriable(code.Code) && code.Code != wire.CodeNotController:
-		return fmt.Errorf("kafka: %w: %w; fix: %s", sink.ErrMarkerUnavailable, code,
-			m.commands.line("kafka-topics.sh", "--create --topic "+markerTopic+" --partitions 1 --config cleanup.policy=compact"))
+		return errcode.Errorf("kafka: %w: %w", sink.ErrMarkerUnavailable, code).
+			WithFix(m.commands.line("kafka-topics.sh", "--create --topic "+markerTopic+" --partitions 1 --config cleanup.policy=compact"))
 	}
 	return fmt.Errorf("access the marker topic %s: %w", markerTopic, err)
 }

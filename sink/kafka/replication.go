@@ -69,8 +69,8 @@ func (ta *topicAdmin) chooseReplication(ctx context.Context, meta *metadata.Resp
 		n, err := brokers()
 		if err == nil && n >= int(safer.factor) {
 			// It does not wrap the broker's error, which callers take for a permanent one.
-			err = errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s cannot get all its replicas yet (%v); fix: start the missing brokers, or set kafka.topics.replication_factor",
-				t.Name, &wire.Error{Code: r.ErrorCode, Message: r.ErrorMessage})
+			err = errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s cannot get all its replicas yet (%v)", t.Name, &wire.Error{Code: r.ErrorCode, Message: r.ErrorMessage}).
+				WithFix("start the missing brokers, or set kafka.topics.replication_factor")
 		}
 		if err != nil {
 			return configured, nil, err

@@ -1,9 +1,10 @@
 package kafka
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (
@@ -87,8 +88,8 @@ func (b *broker) noteCut(oldest *request, err error) error {
 		return err
 	}
 	if first := oldest.batches[0]; len(oldest.batches) == 1 && len(first.entries) == 1 {
-		return fmt.Errorf("%w, repeatedly at a request of %d bytes with one message for topic %s; "+
-			"fix: if the service limits the size of requests, set the sink's oversize with a lower max_message_bytes", err, oldest.size, first.l.t.name)
+		return errcode.Errorf("%w, repeatedly at a request of %d bytes with one message for topic %s", err, oldest.size, first.l.t.name).
+			WithFix("if the service limits the size of requests, set the sink's oversize with a lower max_message_bytes")
 	}
 	o := &b.ses.s.o
 	b.limit.shrink(oldest, int(o.BatchBytes))

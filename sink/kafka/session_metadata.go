@@ -103,8 +103,8 @@ func (ses *session) lookUpSlow() {
 			continue
 		}
 		if b.unresponsive() {
-			b.setErr(errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s) has not responded for %v; fix: check the broker's load and the network",
-				b.id, b.addr, b.pipe.silence().Round(time.Second)))
+			b.setErr(errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s) has not responded for %v", b.id, b.addr, b.pipe.silence().Round(time.Second)).
+				WithFix("check the broker's load and the network"))
 			ses.s.retrier.failed("produce", b.err)
 		}
 		for _, r := range b.pipe.sent {
@@ -190,7 +190,8 @@ func (ses *session) checkPartitionCount(t *topic, n int) error {
 	case n == 0 || n == int(t.partitions):
 	case n > int(t.partitions) && ses.s.o.Mirror:
 	case ses.s.sequences == nil:
-		return errcode.KafkaPartitionsChanged.Errorf("kafka: %w from %d to %d, topic %s; fix: let consumers catch up, because keys will move, then restart binlogmq", ErrPartitionsChanged, t.partitions, n, t.name)
+		return errcode.KafkaPartitionsChanged.Errorf("kafka: %w from %d to %d, topic %s", ErrPartitionsChanged, t.partitions, n, t.name).
+			WithFix("let consumers catch up, because keys will move, then restart binlogmq")
 	case n < int(t.partitions):
 		return fewPartitions(t.name, t.partitions, n)
 	}
@@ -208,7 +209,8 @@ func (ses *session) assignLane(l *lane, leader int32, addr string) error {
 	}
 	if addr == "" {
 		l.lead(nil)
-		return errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s partition %d %w; fix: start the brokers that hold its replicas", l.t.name, l.partition, errNoLeader)
+		return errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s partition %d %w", l.t.name, l.partition, errNoLeader).
+			WithFix("start the brokers that hold its replicas")
 	}
 	b := ses.brokers[leader]
 	if b == nil {

@@ -89,22 +89,24 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 	err := fmt.Errorf("kafka: topic %s partition %d: %w", bt.l.t.name, bt.l.partition, &wire.Error{Code: a.Code, Message: string(a.Message)})
 	switch a.Code {
 	case wire.CodeNotEnoughReplicas, 20:
-		err = errcode.KafkaReplicasUnavailable.Errorf("%w: fewer in-sync replicas than min.insync.replicas; fix: start the missing brokers", err)
+		err = errcode.KafkaReplicasUnavailable.Errorf("%w: fewer in-sync replicas than min.insync.replicas", err).WithFix("start the missing brokers")
 	case wire.CodeRequestTimedOut:
-		err = errcode.KafkaReplicasUnavailable.Errorf("%w: the leader is waiting for its replicas; fix: if this persists, start the missing brokers and controllers", err)
+		err = errcode.KafkaReplicasUnavailable.Errorf("%w: the leader is waiting for its replicas", err).
+			WithFix("if this persists, start the missing brokers and controllers")
 	case wire.CodeInvalidRecord, wire.CodeCorruptMessage:
 		if slices.ContainsFunc(bt.entries, func(e wire.Entry) bool { return e.Message.Key == nil }) {
 			if a.Code == wire.CodeInvalidRecord {
 				bt.l.t.compacted.Store(true) // the policy has changed, or cannot be read
 			}
-			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.topicAdmin.compactionRemedy(bt.l.t.name))
+			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key", err).
+				WithFix(ses.s.topicAdmin.compactionRemedy(bt.l.t.name))
 		}
 	case wire.CodeOutOfOrder, wire.CodeUnknownProducer:
 		if bt.l.seq != nil && bt.l.seq.stalled {
 			return wire.Unreplicated(bt.l.id())
 		}
 		if bt.l.seq != nil && !bt.l.draining {
-			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s", err, readRemedy)
+			err = errcode.KafkaSequenceRejected.Errorf("%w", err).WithFixf("wait a minute for the sink to synchronize; then, %s", readRemedy)
 		}
 	}
 	return ses.s.topicAdmin.explainPartitionError(bt.l.t.name, err)

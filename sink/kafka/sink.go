@@ -186,7 +186,8 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 		l, err := ses.lane(t, m.Partition)
 		taken := false
 		if err == nil && size > wire.MaxPayload {
-			err = sink.TooLarge(m, errcode.KafkaMessageTooLarge.Errorf("kafka: %w (%d bytes, more than any broker accepts), topic %s; fix: set the sink's oversize policy", ErrRecordTooLarge, size, m.Topic))
+			err = sink.TooLarge(m, errcode.KafkaMessageTooLarge.Errorf("kafka: %w (%d bytes, more than any broker accepts), topic %s", ErrRecordTooLarge, size, m.Topic).
+				WithFix("set the sink's oversize policy"))
 		}
 		if err == nil && number != nil && ses.err == nil {
 			taken, err = number(l, m)

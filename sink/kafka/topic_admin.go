@@ -40,13 +40,14 @@ type topicAdmin struct {
 func (ta *topicAdmin) codeError(name string, code int16) error {
 	err := topicError(name, &wire.Error{Code: code})
 	if code == wire.CodeTopicNotAuthorized {
-		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, ta.commands.grant(name, "Write"))
+		return errcode.KafkaAccessDenied.Errorf("%w", err).WithFix(ta.commands.grant(name, "Write"))
 	}
 	return err
 }
 
 func (ta *topicAdmin) deletedError(name string) error {
-	return errcode.KafkaTopicDeleted.Errorf("%w: it was deleted while in use; fix: %s", topicError(name, &wire.Error{Code: wire.CodeUnknownTopic}), ta.deletedRemedy(name))
+	return errcode.KafkaTopicDeleted.Errorf("%w: it was deleted while in use", topicError(name, &wire.Error{Code: wire.CodeUnknownTopic})).
+		WithFix(ta.deletedRemedy(name))
 }
 
 func (ta *topicAdmin) deletedRemedy(name string) string {
@@ -66,13 +67,13 @@ func (ta *topicAdmin) explainPartitionError(topic string, err error) error {
 	case errcode.Of(err) != "":
 		return errcode.Of(err).Wrap(err) // moves the code to the front
 	case hasCode(err, wire.CodeUnknownTopic):
-		return errcode.KafkaTopicDeleted.Errorf("%w: the topic was deleted, unless the partition is moving; fix: if this persists, %s", err, ta.deletedRemedy(topic))
+		return errcode.KafkaTopicDeleted.Errorf("%w: the topic was deleted, unless the partition is moving", err).WithFixf("if this persists, %s", ta.deletedRemedy(topic))
 	case hasCode(err, wire.CodeTopicNotAuthorized):
-		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, ta.commands.grant(topic, "Write"))
+		return errcode.KafkaAccessDenied.Errorf("%w", err).WithFix(ta.commands.grant(topic, "Write"))
 	case fromBroker || errors.Is(err, wire.ErrLogMoves):
-		return errcode.KafkaProduceRejected.Errorf("%w; fix: if this persists, check the broker's log", err)
+		return errcode.KafkaProduceRejected.Errorf("%w", err)
 	}
-	return errcode.KafkaUnreachable.Errorf("%w; fix: if this persists, check the broker and the network", err)
+	return errcode.KafkaUnreachable.Errorf("%w", err).WithFix("if this persists, check the broker and the network")
 }
 
 // describe returns the topic's settings of these names, or all of them.
@@ -239,12 +240,12 @@ func (ta *topicAdmin) createError(name string, r creation) error {
 	err := topicError(name, fmt.Errorf("create: %w", refused))
 	switch r.ErrorCode {
 	case wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth:
-		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s, or create the topic yourself", err, ta.commands.grant(name, "Create"))
+		err = errcode.KafkaAccessDenied.Errorf("%w", err).WithFixf("%s, or create the topic yourself", ta.commands.grant(name, "Create"))
 	case wire.CodeInvalidPartitions, wire.CodeInvalidReplicas, wire.CodeInvalidConfig, wire.CodePolicyViolation:
-		err = fmt.Errorf("%w; fix: change the kafka.topics settings", err)
+		err = errcode.Errorf("%w", err).WithFix("change the kafka.topics settings")
 	case wire.CodeInvalidRequest:
 		if ta.isInternal(name) || compacts(ta.configs(name)) {
-			err = fmt.Errorf("%w; fix: %s", err, serverlessRemedy)
+			err = errcode.Errorf("%w", err).WithFix(serverlessRemedy)
 		}
 	case wire.CodeInvalidTopic: // the name was validated, so it collides, and no retry can help
 		return stopError(errcode.KafkaTopicName, wire.PartitionID{}, fmt.Errorf("cannot create %s: %w", name, refused), collisionRemedy)

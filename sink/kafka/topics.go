@@ -42,7 +42,8 @@ func checkTopicName(name string) error {
 		ok = c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-'
 	}
 	if !ok {
-		return errcode.KafkaTopicName.Errorf("kafka: invalid topic name %q: Kafka allows up to 249 characters from a-z A-Z 0-9 . _ -; fix: change the sink's topic template", name)
+		return errcode.KafkaTopicName.Errorf("kafka: invalid topic name %q: Kafka allows up to 249 characters from a-z A-Z 0-9 . _ -", name).
+			WithFix("change the sink's topic template")
 	}
 	return nil
 }
@@ -159,8 +160,8 @@ func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*t
 		return nil, temporary(topicError(name, errTopicPending))
 	case m.ErrorCode == wire.CodeUnknownTopic:
 		if !*tc.o.Topics.Create {
-			return nil, errcode.KafkaTopicMissing.Errorf("kafka: %w: %s; fix: set kafka.topics.create: true, or run %s",
-				ErrNoTopic, name, tc.commands.line("kafka-topics.sh", "--create --topic "+name+tc.o.partitionsFlag(name)))
+			return nil, errcode.KafkaTopicMissing.Errorf("kafka: %w: %s", ErrNoTopic, name).
+				WithFixf("set kafka.topics.create: true, or run %s", tc.commands.line("kafka-topics.sh", "--create --topic "+name+tc.o.partitionsFlag(name)))
 		}
 		if err := tc.topicAdmin.create(ctx, res, name, tc.trackedPartitions(name)); err != nil {
 			return nil, err

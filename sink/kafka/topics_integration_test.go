@@ -88,8 +88,8 @@ func TestTopicsThatMustNotBeCompacted(t *testing.T) {
 	d := newDriver(t, Options{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), Configs: map[string]string{configCleanup: "compact"}}}, testenv.Name(t))
 	ddl := d.topic + "-ddl"
 	found := d.s.CheckCompaction(ctx, map[string]string{d.topic: "rows of shop.log", ddl: "DDL statements", k.Topic(1): "dead letters"})
-	if len(found) != 2 || found[0].Severity != sink.SeverityError || !strings.Contains(found[0].What, "shop.log") ||
-		found[1].Severity != sink.SeverityWarning || !strings.Contains(found[1].What, "DDL") {
+	if len(found) != 2 || found[0].Severity != sink.SeverityError || !strings.Contains(found[0].Summary(), "shop.log") ||
+		found[1].Severity != sink.SeverityWarning || !strings.Contains(found[1].Summary(), "DDL") {
 		t.Errorf("findings %+v", found)
 	}
 	for _, c := range []struct {

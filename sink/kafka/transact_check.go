@@ -29,8 +29,7 @@ func (c *checker) transactions() {
 			err = transactionError(c.s.commands, "finding the coordinator of", id, res.ErrorCode)
 		}
 		if again, _ := repeatable(err); !again || tries.n == 9 || tries.wait(c.ctx) != nil { // a fresh broker asks for patience
-			c.add(sink.SeverityError, c.cluster(), err.Error(),
-				c.s.commands.grantTransactions(id))
+			c.addError(sink.SeverityError, c.cluster(), err, c.s.commands.grantTransactions(id))
 			return
 		}
 	}

@@ -666,7 +666,7 @@ func TestTransactionalCheck(t *testing.T) {
 		}
 		k.underReplicated(new(metadata.Response), "topic shop", 3, 1, "do this")
 		k.underReplicated(new(metadata.Response), "topic shop", 1, 0, "do this")
-		if len(k.found) != 2 || !strings.HasPrefix(k.found[0].Remedy, "do this\n") || strings.Contains(k.found[1].What, "min.insync") {
+		if len(k.found) != 2 || !strings.HasPrefix(k.found[0].Fix, "do this\n") || strings.Contains(k.found[1].Summary(), "min.insync") {
 			t.Errorf("level %d: %+v", level, k.found)
 		}
 	}

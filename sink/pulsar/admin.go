@@ -70,7 +70,7 @@ func (s *statusError) Error() string {
 func (a *admin) do(ctx context.Context, method, path string, in, out any) error {
 	if err := a.roundTrip(ctx, method, path, in, out); err != nil {
 		fix := credential.NegotiationFix(err.Error(), "pulsar.tls", "check admin_url and the role's permissions")
-		return errcode.PulsarAdminFailed.Errorf("admin request %s %s failed: %w; fix: %s", method, path, err, fix)
+		return errcode.PulsarAdminFailed.Errorf("admin request %s %s failed: %w", method, path, err).WithFix(fix)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/sink"
@@ -92,8 +93,8 @@ type checker struct {
 	findings []sink.Finding
 }
 
-func (c *checker) add(severity, where, what, remedy string) {
-	c.findings = append(c.findings, sink.Finding{Severity: severity, What: what, Where: where, Remedy: remedy})
+func (c *checker) add(severity finding.Severity, where, what, remedy string) {
+	c.findings = append(c.findings, sink.Finding{Severity: severity, Message: what, Location: where, Fix: remedy})
 }
 
 // result returns the findings, with one for each problem that topics or
@@ -108,9 +109,8 @@ func (c *checker) result(namespaces []string) []sink.Finding {
 	})
 }
 
-func (c *checker) addError(severity, where string, err error) {
-	what, remedy := errcode.Split(err.Error())
-	c.add(severity, where, what, remedy)
+func (c *checker) addError(severity finding.Severity, where string, err error) {
+	c.findings = append(c.findings, finding.FromError(severity, where, err))
 }
 
 func (c *checker) checkTemplates(templates []string) {
@@ -143,7 +143,7 @@ func (c *checker) checkAccess(ctx context.Context, back backend, ns string) bool
 		return true
 	}
 	if !on {
-		c.add(severity, ns, errcode.PulsarDeduplicationOff.Prefix("deduplication is off, so messages can be duplicated"), pulsarsetup.Deduplicate(ns))
+		c.addError(severity, ns, errcode.PulsarDeduplicationOff.New("deduplication is off, so messages can be duplicated").WithFix(pulsarsetup.Deduplicate(ns)))
 	}
 	err = back.scan(ctx, topic, wire.From{Entries: 1}, func(*wire.Stored) error { return nil })
 	if fix := readRemedy(err, ns); fix != "" {
@@ -166,7 +166,7 @@ func (c *checker) checkHold(ctx context.Context, ns, topic string) {
 	case isRefused(err):
 		c.addError(sink.SeverityError, ns, holdDenied(topic, err))
 	case err != nil:
-		c.add(sink.SeverityWarning, ns, "could not check whether the sink may subscribe: "+err.Error(), "")
+		c.addError(sink.SeverityWarning, ns, fmt.Errorf("could not check whether the sink may subscribe: %w", err))
 	}
 }
 
@@ -182,7 +182,7 @@ func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted 
 
 // judgeCompaction reports whether a topic is compacted, and how severe a conflict with that is.
 // Without the policy it is a warning, because the subscription outlasts a threshold.
-func (s *Sink) judgeCompaction(ctx context.Context, topic string) (compacted bool, severity string) {
+func (s *Sink) judgeCompaction(ctx context.Context, topic string) (compacted bool, severity finding.Severity) {
 	name, err := parseTopic(topic)
 	if err != nil {
 		return false, ""
@@ -208,7 +208,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 	c := &checker{sink: s, opt: &s.opt}
 	for _, topic := range slices.Sorted(maps.Keys(contents)) {
 		if compacted, severity := s.judgeCompaction(ctx, topic); compacted {
-			c.add(severity, topic, errcode.PulsarCompactedTopic.Prefix("the topic is compacted, so compacted reads will miss "+contents[topic]), compactionFix(topic))
+			c.addError(severity, topic, errcode.PulsarCompactedTopic.New("the topic is compacted, so compacted reads will miss "+contents[topic]).WithFix(compactionFix(topic)))
 		}
 	}
 	return c.result(nil)
@@ -222,15 +222,15 @@ func compactionFix(topic string) string {
 func (c *checker) checkCompaction(ctx context.Context, name topicName) {
 	if c.admin != nil && !c.notAdmin[name.namespace] {
 		if _, err := c.sink.compacts(ctx, name); err != nil {
-			c.add(sink.SeverityWarning, name.full, "the compaction policy is not checked: "+errcode.Line(err), "")
+			c.addError(sink.SeverityWarning, name.full, fmt.Errorf("the compaction policy is not checked: %w", errcode.Quote(err)))
 		}
 	}
 	if !c.opt.Batching || c.opt.Compression == "none" {
 		return
 	}
 	if compacted, severity := c.sink.judgeCompaction(ctx, name.full); compacted {
-		c.add(severity, name.full, errcode.PulsarCompactedTopic.Prefix("the topic is compacted, and compaction fails on compressed batches"),
-			"set compression: none or batching: false")
+		c.addError(severity, name.full, errcode.PulsarCompactedTopic.New("the topic is compacted, and compaction fails on compressed batches").
+			WithFix("set compression: none or batching: false"))
 	}
 }
 
@@ -249,7 +249,7 @@ func (c *checker) checkCompactionBacklog(ctx context.Context, name topicName) {
 		quota, err = c.admin.backlogQuota(ctx, newTopicName(name.namespace, dedupTestTopic)) // what a new topic inherits
 	}
 	if unlessWithheld(err) != nil {
-		c.add(sink.SeverityWarning, name.full, "could not check the backlog quota: "+errcode.Line(err), "")
+		c.addError(sink.SeverityWarning, name.full, fmt.Errorf("could not check the backlog quota: %w", errcode.Quote(err)))
 	}
 	if !quota.evictsByAge {
 		return
@@ -277,7 +277,7 @@ func (c *checker) checkNamespace(ctx context.Context, ns string) bool {
 	policies, err := c.admin.policies(ctx, ns)
 	switch {
 	case isStatus(err, http.StatusNotFound):
-		c.add(sink.SeverityError, ns, errcode.PulsarTopicMissing.Prefix("the namespace does not exist"), namespaceFix(ns))
+		c.addError(sink.SeverityError, ns, errcode.PulsarTopicMissing.New("the namespace does not exist").WithFix(namespaceFix(ns)))
 		return false
 	case isDenied(err):
 		c.notAdmin[ns] = true
@@ -342,7 +342,7 @@ func (c *checker) checkTopicPolicies(ctx context.Context, name topicName) {
 		case c.notAdmin[name.namespace]:
 			c.add(sink.SeverityWarning, name.full, "the topic has a schema, so it rejects the sink if schema validation is enforced", schemaFix)
 		case c.admin.enforcesSchema(ctx, name.path()):
-			c.add(sink.SeverityError, name.full, errcode.PulsarSchemaEnforced.Prefix("the topic has a schema and enforces schema validation"), schemaFix)
+			c.addError(sink.SeverityError, name.full, errcode.PulsarSchemaEnforced.New("the topic has a schema and enforces schema validation").WithFix(schemaFix))
 		}
 	}
 	if size, err := c.admin.maxMessageSize(ctx, name); err == nil && size > 0 && size < int(c.opt.MaxMessageBytes) {

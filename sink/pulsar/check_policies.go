@@ -55,6 +55,6 @@ func (c *checker) checkSubscriptionExpiry(namespace string) {
 func (c *checker) checkFirstSchema(ctx context.Context, name topicName) {
 	allowed := c.policies[name.namespace].AllowsNewSchemas
 	if c.opt.SchemaType != nil && allowed != nil && !*allowed && !c.admin.hasSchema(ctx, name) {
-		c.add(sink.SeverityError, name.full, errcode.SinkSchemaRejected.Prefix("the topic has no schema, and its namespace forbids new ones"), allowSchemas(name.namespace))
+		c.addError(sink.SeverityError, name.full, errcode.SinkSchemaRejected.New("the topic has no schema, and its namespace forbids new ones").WithFix(allowSchemas(name.namespace)))
 	}
 }

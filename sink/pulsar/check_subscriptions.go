@@ -2,6 +2,7 @@ package pulsar
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -23,7 +24,7 @@ func (c *checker) checkPreparedHolds(ctx context.Context, ns string) {
 		}
 		needed, err := c.holdCommands(ctx, name)
 		if err != nil {
-			c.add(sink.SeverityWarning, name.full, "could not check whether the sink may subscribe: "+err.Error(), "")
+			c.addError(sink.SeverityWarning, name.full, fmt.Errorf("could not check whether the sink may subscribe: %w", err))
 			continue
 		}
 		silence.Progress(ctx)
@@ -31,7 +32,7 @@ func (c *checker) checkPreparedHolds(ctx context.Context, ns string) {
 	}
 	if commands != nil {
 		problem := "topics lack the subscription " + wire.HoldSubscription + ", which keeps messages for later consumers, and the sink may not create it"
-		c.add(sink.SeverityError, ns, errcode.PulsarHoldDenied.Prefix(problem), strings.Join(commands, "\n"))
+		c.addError(sink.SeverityError, ns, errcode.PulsarHoldDenied.New(problem).WithFix(strings.Join(commands, "\n")))
 	}
 }
 

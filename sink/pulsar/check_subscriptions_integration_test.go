@@ -33,7 +33,7 @@ func TestCheckPrintsTheSubscriptionsThatOnlyAnAdministratorCanCreate(t *testing.
 	var commands []string
 	for _, f := range s.Check(within(t)) {
 		if f.Severity == sink.SeverityError {
-			commands = append(commands, f.Remedy)
+			commands = append(commands, f.Fix)
 		}
 	}
 	want := "pulsar-admin topics create-subscription -s binlogmq-hold " + existing.full +

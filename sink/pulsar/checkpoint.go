@@ -47,7 +47,7 @@ func (s *Sink) checkpoint(ctx context.Context, version int64) error {
 	}
 	version = s.tracker.currentVersion()
 	if err := s.save(ctx); err != nil {
-		return errcode.PulsarCheckpointFailed.Errorf("cannot save the sink state: %w; fix: check the state store", err)
+		return errcode.PulsarCheckpointFailed.Errorf("cannot save the sink state: %w", err)
 	}
 	s.savedVersion.Store(version)
 	return nil

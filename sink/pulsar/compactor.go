@@ -223,9 +223,9 @@ func (c *compactor) awaitRoom(ctx context.Context, n *session, b *compactionBack
 			err = errors.New("no compaction has succeeded yet")
 		}
 		if err != nil && ctx.Err() == nil {
-			problem, _ := errcode.Split(err.Error())
-			c.sink.setHealth(b, errcode.PulsarBacklogQuota.Errorf("the sink waits, because subscription %s has nearly filled the backlog quota of topic %s: %s; fix: %s",
-				compactionSubscription, b.where, problem, compactionBacklogFix(b.where)))
+			problem := errcode.Describe(err).Summary()
+			c.sink.setHealth(b, errcode.PulsarBacklogQuota.Errorf("the sink waits, because subscription %s has nearly filled the backlog quota of topic %s: %s", compactionSubscription, b.where, problem).
+				WithFix(compactionBacklogFix(b.where)))
 		}
 		select {
 		case <-time.After(compactionPoll):

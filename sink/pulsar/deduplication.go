@@ -74,7 +74,8 @@ func (s *Sink) updateDeduplication(ctx context.Context, back backend, namespace 
 	case err != nil:
 		err = explain("cannot test deduplication on topic "+newTopicName(namespace, dedupTestTopic).full, err, back.lastError())
 	default:
-		err = errcode.PulsarDeduplicationOff.Errorf("deduplication is off in namespace %s; fix: run `%s`, or accept duplicates with require_deduplication: false", namespace, pulsarsetup.Deduplicate(namespace))
+		err = errcode.PulsarDeduplicationOff.Errorf("deduplication is off in namespace %s", namespace).
+			WithFixf("run `%s`, or accept duplicates with require_deduplication: false", pulsarsetup.Deduplicate(namespace))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

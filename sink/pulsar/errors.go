@@ -17,10 +17,8 @@ import (
 // DeliveryError stops the sink, because continuing could lose or duplicate
 // messages.
 type DeliveryError struct {
-	Topic  string // the topic or partition, if any
-	Err    error
-	Remedy string
-	Code   string // stable error code, such as PULSAR_DELIVERY_UNKNOWN
+	errcode.Message
+	Topic string // the topic or partition, if any
 }
 
 // Error implements error.
@@ -29,14 +27,8 @@ func (e *DeliveryError) Error() string {
 	if e.Topic != "" {
 		where = ", topic " + e.Topic
 	}
-	return errcode.Code(e.Code).Prefix(errcode.Message{Problem: fmt.Sprintf("%v%s", e.Err, where), Fix: e.Remedy}.String())
+	return e.Code.Prefix(errcode.Join(e.Detail()+where, e.Fix))
 }
-
-// ErrorCode returns the stable error code.
-func (e *DeliveryError) ErrorCode() string { return e.Code }
-
-// Unwrap returns the cause.
-func (e *DeliveryError) Unwrap() error { return e.Err }
 
 // Permanent reports that retrying does not help.
 func (e *DeliveryError) Permanent() bool { return true }
@@ -70,16 +62,16 @@ func (e *setupError) Unwrap() error { return e.error }
 
 // sequenceConflict is the error for a new message that the broker would drop.
 func sequenceConflict(where string, id, highest int64) error {
-	return &DeliveryError{Code: string(errcode.PulsarSequenceConflict), Topic: where,
-		Err:    fmt.Errorf("%w: it has seen sequence %d and would drop sequence %d as a duplicate", ErrNoCursor, highest>>subIndexBits, id>>subIndexBits),
-		Remedy: "restore the most recent state, or choose another deployment name"}
+	return &DeliveryError{Code: errcode.PulsarSequenceConflict, Topic: where,
+		Err: fmt.Errorf("%w: it has seen sequence %d and would drop sequence %d as a duplicate", ErrNoCursor, highest>>subIndexBits, id>>subIndexBits),
+		Fix: "restore the most recent state, or choose another deployment name"}
 }
 
 // readError is the error for a failed read of a topic.
 func readError(where string, err error) error {
 	fix := cmp.Or(readRemedy(err, namespaceOf(where)),
 		"check the broker's log and its bookies for an unreadable ledger among those of `pulsar-admin topics stats-internal "+errcode.ShellWord(where)+"`")
-	return errcode.PulsarReadFailed.Errorf("cannot read topic %s to find stored messages: %w; fix: %s", where, err, fix)
+	return errcode.PulsarReadFailed.Errorf("cannot read topic %s to find stored messages: %w", where, err).WithFix(fix)
 }
 
 // explain adds a code and a fix to a backend error that has none yet. lastError
@@ -101,7 +93,7 @@ func explain(problem string, err error, lastError string) error {
 	if code == "" {
 		code, fix = errcode.PulsarRequestFailed, "check the broker's log"
 	}
-	return code.Errorf("%s: %w%s; fix: %s", problem, err, lastErrorSuffix(lastError), fix)
+	return code.Errorf("%s: %w%s", problem, err, lastErrorSuffix(lastError)).WithFix(fix)
 }
 
 // diagnose returns the code and fix for a known error, or empty strings. It

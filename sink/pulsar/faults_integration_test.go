@@ -460,7 +460,7 @@ func deduplicationOff(t *testing.T, k kind) {
 	found := false
 	for _, f := range s.Check(within(t)) {
 		t.Logf("%+v", f)
-		found = found || f.Severity == sink.SeverityError && f.Remedy == command
+		found = found || f.Severity == sink.SeverityError && f.Fix == command
 	}
 	if !found {
 		t.Error("Check does not say so")
@@ -488,7 +488,7 @@ func check(t *testing.T, k kind) {
 	bad := 0
 	for _, f := range got {
 		t.Logf("%+v", f)
-		if strings.Contains(f.Where, ns) {
+		if strings.Contains(f.Location, ns) {
 			t.Errorf("nothing is wrong with %s", ns)
 		}
 		if f.Severity == sink.SeverityError {

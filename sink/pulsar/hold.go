@@ -193,7 +193,7 @@ func (h *holder) prepare(ctx context.Context, name string) error {
 		return holdDenied(name, err)
 	case isConsumerLimit(err): // the lane retries, because a reader may be using the last slot
 		denied := holdDenied(name, err)
-		return errcode.PulsarHoldDenied.Errorf("%w; fix: %s", denied.Err, denied.Remedy)
+		return errcode.PulsarHoldDenied.Errorf("%w", denied.Err).WithFix(denied.Fix)
 	}
 	return err
 }
@@ -425,7 +425,7 @@ func holdDenied(where string, err error) *DeliveryError {
 	if wire.Code(err) == wire.CodeNoSubscription {
 		allow = "run `" + pulsarsetup.Subscribe(topicOf(where).full, wire.HoldSubscription) + "`"
 	}
-	return &DeliveryError{Code: string(errcode.PulsarHoldDenied), Topic: where,
-		Err:    fmt.Errorf("the sink may not subscribe, so it cannot keep messages for later consumers: %w", err),
-		Remedy: allow + "; or, if a retention or an existing subscription keeps the messages, add hold: false under pulsar"}
+	return &DeliveryError{Code: errcode.PulsarHoldDenied, Topic: where,
+		Err: fmt.Errorf("the sink may not subscribe, so it cannot keep messages for later consumers: %w", err),
+		Fix: allow + "; or, if a retention or an existing subscription keeps the messages, add hold: false under pulsar"}
 }

@@ -158,7 +158,7 @@ func TestCheckFindsCompactionConflicts(t *testing.T) {
 		t.Errorf("without compaction: %s", text)
 	}
 	rest(t, b, http.MethodPut, "namespaces/"+ns+"/compactionThreshold", "1000")
-	if text := findings(); strings.Count(text, errcode.PulsarCompactedTopic.Tag()) != 2 || !strings.Contains(text, "compressed batches") || !strings.Contains(text, "rows without a key") {
+	if text := findings(); strings.Count(text, string(errcode.PulsarCompactedTopic)) != 2 || !strings.Contains(text, "compressed batches") || !strings.Contains(text, "rows without a key") {
 		t.Errorf("with compaction: %s", text)
 	}
 }

@@ -268,7 +268,7 @@ func (l *lane) receipt(id int64, duplicate bool, err error) {
 func (l *lane) take(id int64, duplicate bool) {
 	if l.sent == 0 || l.queue.At(0).id != id {
 		l.mu.Unlock()
-		l.s.fail(errcode.PulsarRequestFailed.Errorf("receipt for ID %d is out of order, topic %s; fix: check the broker's log if this repeats", id, l.where))
+		l.s.fail(errcode.PulsarRequestFailed.Errorf("receipt for ID %d is out of order, topic %s", id, l.where))
 		return
 	}
 	e := l.queue.At(0)

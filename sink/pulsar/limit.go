@@ -51,7 +51,7 @@ func (s *Sink) MessageLimit(ctx context.Context, topic string) (int, error) {
 
 func tooLarge(id int64, detail, fix string) *sink.TooLargeError {
 	return &sink.TooLargeError{Sequence: id >> subIndexBits, SubIndex: uint16(id & maxSubIndex),
-		Err: errcode.PulsarTooLarge.Errorf("%w: %s; fix: %s", ErrTooLarge, detail, fix)}
+		Err: errcode.PulsarTooLarge.Errorf("%w: %s", ErrTooLarge, detail).WithFix(fix)}
 }
 
 // exceedsSinkLimit returns the error for a message above pulsar.max_message_bytes.

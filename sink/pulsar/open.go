@@ -73,7 +73,7 @@ func (l *lane) tryOpen() error {
 	case l.partition >= 0 && l.partition < info.partitions:
 		where = info.name.partition(l.partition)
 	case info.partitions > 0 || l.partition > 0:
-		return errcode.PulsarTopicMissing.Errorf("topic %s has no partition %d: it has %d; fix: restore its partition count", l.topic, l.partition, info.partitions)
+		return errcode.PulsarTopicMissing.Errorf("topic %s has no partition %d: it has %d", l.topic, l.partition, info.partitions).WithFix("restore its partition count")
 	}
 	if err := s.requireDeduplication(n.ctx, n.backend, info.name.namespace); err != nil {
 		return err

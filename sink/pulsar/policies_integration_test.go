@@ -33,7 +33,7 @@ func wantMarker(t testing.TB, s *Sink, want string) {
 func checkErrors(t testing.TB, s *Sink) (text string) {
 	for _, f := range s.Check(within(t)) {
 		if f.Severity == sink.SeverityError {
-			text += f.What + "\n"
+			text += f.Summary() + "\n"
 		}
 	}
 	return text

@@ -48,7 +48,7 @@ func (s *Sink) recoverPartition(ctx context.Context, back backend, where string,
 	default:
 		r.emptied = true
 		r.shortened = tail >= 0
-		r.noEvidence = &DeliveryError{Code: string(errcode.PulsarDeliveryUnknown), Topic: where, Remedy: "set a retention longer than your longest outage",
+		r.noEvidence = &DeliveryError{Code: errcode.PulsarDeliveryUnknown, Topic: where, Fix: "set a retention longer than your longest outage",
 			Err: fmt.Errorf("cannot determine whether messages after sequence %d were stored: %w", confirmed>>subIndexBits, ErrLostMessages)}
 	}
 	return r, nil

@@ -61,14 +61,14 @@ func (c *checker) checkProducers(ctx context.Context, name topicName, partitions
 	}
 	if len(others) > 0 {
 		problem := fmt.Sprintf("another producer blocks the sink while it is connected: %q", strings.Join(others, ", "))
-		c.add(sink.SeverityWarning, name.full, errcode.PulsarFenced.Prefix(problem), "stop that producer, or publish to another topic")
+		c.addError(sink.SeverityWarning, name.full, errcode.PulsarFenced.New(problem).WithFix("stop that producer, or publish to another topic"))
 	}
 }
 
 // checkReplication warns once per namespace. It cannot rule out two-way replication,
 // because a refused replicator leaves no trace in this cluster's statistics.
 func (c *checker) checkReplication(namespace string, stats partitionStats) {
-	warning := sink.Finding{Severity: sink.SeverityWarning, Where: namespace, What: "geo-replication is on: " + remoteBacklog, Remedy: remoteBacklogFix}
+	warning := sink.Finding{Severity: sink.SeverityWarning, Location: namespace, Message: "geo-replication is on: " + remoteBacklog, Fix: remoteBacklogFix}
 	if len(stats.Replication) > 0 && !slices.Contains(c.findings, warning) {
 		c.findings = append(c.findings, warning)
 	}

@@ -27,14 +27,14 @@ func TestOnlyReplicatorsAreFenced(t *testing.T) {
 		return topic
 	}
 	blocked := func(t *testing.T, s *Sink, topic, finding string) {
-		if found := fmt.Sprint(s.Check(within(t), topic)); !strings.Contains(found, finding) || strings.Contains(found, "{error") {
+		if found := fmt.Sprint(s.Check(within(t), topic)); !strings.Contains(found, finding) || strings.Contains(found, "{ error ") {
 			t.Errorf("want a warning about %q: %s", finding, found)
 		}
 		_, err := s.Publish(within(t), sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 1, 1))
 		must(t, err)
 		shows(t, s, errcode.PulsarFenced.Tag(), "geo-replication", "one way")
 	}
-	if found := fmt.Sprint(observer.Check(within(t), replicated(t))); !strings.Contains(found, "{warning geo-replication is on") {
+	if found := fmt.Sprint(observer.Check(within(t), replicated(t))); !strings.Contains(found, "{ warning  geo-replication is on") {
 		t.Errorf("want a warning of the remote backlog: %s", found)
 	}
 	for _, k := range kinds {

@@ -42,7 +42,7 @@ func (s *Sink) RegisterSchema(ctx context.Context, topic string, schema *sink.Sc
 	})
 }
 
-var errNeedsWire = errcode.PulsarOptions.New("schemas need the built-in producer; fix: set producer: wire")
+var errNeedsWire = errcode.PulsarOptions.New("schemas need the built-in producer").WithFix("set producer: wire")
 
 func (b *wireBackend) registerSchema(ctx context.Context, info *topicInfo, schema *sink.Schema) error {
 	where := info.name.partitions(info.partitions)[0] // partitions share their schemas
@@ -167,7 +167,7 @@ func schemaRejected(topic string, latest, rejected sink.Schema, cause error) err
 }
 
 func rejection(topic, reason, fix string) error {
-	return errcode.SinkSchemaRejected.Errorf("%w for topic %s: %.500s; fix: %s; then restart", sink.ErrSchemaRejected, topic, strings.TrimSuffix(reason, ": "), fix)
+	return errcode.SinkSchemaRejected.Errorf("%w for topic %s: %.500s", sink.ErrSchemaRejected, topic, strings.TrimSuffix(reason, ": ")).WithFix(fix)
 }
 
 // schemaVersions are valid only while a lane's producer is open. Afterwards, the

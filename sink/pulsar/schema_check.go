@@ -57,7 +57,7 @@ func typeConflictFix(topic, own sink.Schema) string {
 func (c *checker) checkSchemaType(ctx context.Context, name topicName) {
 	latest, err := c.sink.LatestSchema(ctx, name.full)
 	if err != nil {
-		c.add(sink.SeverityWarning, name.full, "the schema is not checked: "+errcode.Line(err), "")
+		c.addError(sink.SeverityWarning, name.full, fmt.Errorf("the schema is not checked: %w", errcode.Quote(err)))
 		return
 	}
 	silence.Progress(ctx)
@@ -89,5 +89,6 @@ func (p *partitionScan) checkKeyEncoding(m *sink.Record) error {
 	if !keyValue && !isSinkName(m.Producer) {
 		return nil // other producers may have binary keys
 	}
-	return errcode.VerifyNotComparable.New("pulsar.schema: key_value was switched, so no update or delete replaces the older keys; fix: publish the table to a new topic")
+	return errcode.VerifyNotComparable.New("pulsar.schema: key_value was switched, so no update or delete replaces the older keys").
+		WithFix("publish the table to a new topic")
 }

@@ -123,7 +123,7 @@ func TestSecure(t *testing.T) {
 				t.Errorf("%d duplicates", n)
 			}
 			if found := s.Check(within(t)); !slices.ContainsFunc(found, func(f sink.Finding) bool {
-				return f.Severity == sink.SeverityWarning && strings.Contains(f.What, "cannot consume")
+				return f.Severity == sink.SeverityWarning && strings.Contains(f.Summary(), "cannot consume")
 			}) {
 				t.Errorf("%+v", found)
 			}
@@ -144,7 +144,7 @@ func TestSecure(t *testing.T) {
 					t.Errorf("%s: the status is %v", name, err)
 				}
 				found := s.Check(within(t))
-				if len(found) < 2 || found[1].Severity != sink.SeverityError || !strings.Contains(found[1].Remedy, "check the token") {
+				if len(found) < 2 || found[1].Severity != sink.SeverityError || !strings.Contains(found[1].Fix, "check the token") {
 					t.Errorf("%s: %+v", name, found)
 				}
 			}

@@ -182,7 +182,7 @@ func (s *Sink) accept(ctx context.Context, n *session, m *sink.Message) error {
 // cannot be resent once a later one is stored.
 func (l *lane) check(m *sink.Message, id int64, wire int) error {
 	bad := func(fix, format string, args ...any) error {
-		return errcode.PulsarInvalidMessage.Errorf("%s, topic %s, sequence %d; fix: %s", fmt.Sprintf(format, args...), m.Topic, m.Sequence, fix)
+		return errcode.PulsarInvalidMessage.Errorf("%s, topic %s, sequence %d", fmt.Sprintf(format, args...), m.Topic, m.Sequence).WithFix(fix)
 	}
 	s := l.s.sink
 	policy := l.limitFor(wire)

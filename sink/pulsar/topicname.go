@@ -43,7 +43,7 @@ func (n topicName) partitions(count int32) (names []string) {
 // and topic (in public/default), as every Pulsar client does.
 func parseTopic(s string) (topicName, error) {
 	bad := func(why string) (topicName, error) {
-		return topicName{}, errcode.PulsarTopicName.Errorf("invalid topic name %q; fix: %s", s, why)
+		return topicName{}, errcode.PulsarTopicName.Errorf("invalid topic name %q", s).WithFix(why)
 	}
 	rest := s
 	if domain, r, ok := strings.Cut(s, "://"); ok {

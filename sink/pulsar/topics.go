@@ -183,7 +183,7 @@ func (s *Sink) internalTopic(ctx context.Context, partitions partitionsFunc, nam
 }
 
 func missingTopic(name topicName, reason, command string) error {
-	return &setupError{errcode.PulsarTopicMissing.Errorf("topic %s does not exist and %s; fix: run %s", name.full, reason, command)}
+	return &setupError{errcode.PulsarTopicMissing.Errorf("topic %s does not exist and %s", name.full, reason).WithFixf("run %s", command)}
 }
 
 // lacksNamespace recognizes the broker's reason, because its code is that of a missing topic.
@@ -192,7 +192,7 @@ func lacksNamespace(text string) bool {
 }
 
 func missingNamespace(namespace string, cause error) error {
-	return &setupError{errcode.PulsarTopicMissing.Errorf("namespace %s or its tenant does not exist (%w); fix: %s", namespace, cause, namespaceFix(namespace))}
+	return &setupError{errcode.PulsarTopicMissing.Errorf("namespace %s or its tenant does not exist (%w)", namespace, cause).WithFix(namespaceFix(namespace))}
 }
 
 func namespaceFix(namespace string) string {

@@ -145,7 +145,7 @@ const unconfirmedEarlier = "it was never confirmed and cannot be found in the to
 
 // gapError is the error for a message that later messages have overtaken.
 func (l *lane) gapError(e *entry, id int64, reason string) error {
-	return errcode.PulsarSequenceGap.Errorf("the broker treats %s, as a duplicate, but %s, topic %s; fix: %s", describe(e, id), reason, l.where, gapFix)
+	return errcode.PulsarSequenceGap.Errorf("the broker treats %s, as a duplicate, but %s, topic %s", describe(e, id), reason, l.where).WithFix(gapFix)
 }
 
 // scanTail runs Sink.scanTail and reports failures and slowness in Status.

@@ -128,7 +128,7 @@ func (n *session) checkStall(now time.Time, l *lane) {
 	if code == "" {
 		code, fix = errcode.PulsarNoReceipt, "check the broker, its bookies and its publish limits, and whether the network has lost the connection"
 	}
-	err := n.sink.explainQuota(l.where, code.Errorf("%s; fix: %s", problem, fix))
+	err := n.sink.explainQuota(l.where, code.New(problem).WithFix(fix))
 	if transfer := time.Duration(e.size) * time.Second / slowLink; stalled >= unhealthyAfter+min(transfer, timeout/2) {
 		n.sink.setHealth(n, err)
 	}

@@ -2,10 +2,11 @@ package otlp
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (
@@ -30,16 +31,16 @@ func protocolFor(signal string, getenv func(string) string) (string, error) {
 	case strings.EqualFold(getenv("OTEL_SDK_DISABLED"), "true"), exporters == "none", exporters == "" && endpoint == "":
 		return "", nil
 	case exporters != "" && !slices.Contains(strings.Split(exporters, ","), "otlp"):
-		return "", fmt.Errorf("%s=%s is not supported; fix: use otlp or none", exporterName, exporters)
+		return "", errcode.Errorf("%s=%s is not supported", exporterName, exporters).WithFix("use otlp or none")
 	}
 	// The exporters would fall back to localhost. The value may hold a password.
 	if u, err := url.Parse(endpoint); endpoint != "" && (err != nil || u.Host == "" && u.Path == "") {
-		return "", fmt.Errorf("%s is not a URL; fix: write it as http://HOST:PORT or https://HOST:PORT", endpointName)
+		return "", errcode.Errorf("%s is not a URL", endpointName).WithFix("write it as http://HOST:PORT or https://HOST:PORT")
 	}
 	protocolName, protocol := lookup("PROTOCOL")
 	protocol = cmp.Or(strings.ToLower(protocol), protocolHTTP)
 	if protocol != protocolGRPC && protocol != protocolHTTP {
-		return "", fmt.Errorf("%s=%s is not supported; fix: use %s or %s", protocolName, protocol, protocolHTTP, protocolGRPC)
+		return "", errcode.Errorf("%s=%s is not supported", protocolName, protocol).WithFixf("use %s or %s", protocolHTTP, protocolGRPC)
 	}
 	return protocol, nil
 }

@@ -85,7 +85,7 @@ func (d *definitionSet) tooLarge(what string) error {
 	if d.canLogNames {
 		remedy += ", or set binlog_row_metadata=FULL on the source"
 	}
-	return &binlog.StopError{Code: string(errcode.SchemaHistoryTooLarge), What: what, Remedy: remedy, Err: schema.ErrTooLarge}
+	return &binlog.StopError{Code: errcode.SchemaHistoryTooLarge, Problem: what, Fix: remedy, Err: schema.ErrTooLarge}
 }
 
 // CheckSize reads the definitions as a first start does. It returns a StopError

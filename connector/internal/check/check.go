@@ -20,6 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -97,8 +98,8 @@ type inspection struct {
 	found []Finding
 }
 
-func (k *inspection) add(s Severity, remedy, what string, args ...any) {
-	k.found = append(k.found, Finding{Severity: s, Address: k.addr, What: fmt.Sprintf(what, args...), Remedy: asLines(remedy)})
+func (k *inspection) add(s finding.Severity, remedy, what string, args ...any) {
+	k.found = append(k.found, Finding{Severity: s, Location: k.addr, Message: fmt.Sprintf(what, args...), Fix: asLines(remedy)})
 }
 
 // advise warns about a default setting, which needs no action.
@@ -108,11 +109,11 @@ func (k *inspection) advise(brief, remedy, what string, args ...any) {
 }
 
 // problem adds a finding that carries code if it is an Error.
-func (k *inspection) problem(s Severity, code errcode.Code, remedy, what string, args ...any) {
-	if what = fmt.Sprintf(what, args...); s == Error {
-		what = code.Prefix(what)
+func (k *inspection) problem(s finding.Severity, code errcode.Code, remedy, what string, args ...any) {
+	k.add(s, remedy, what, args...)
+	if f := &k.found[len(k.found)-1]; s == Error {
+		f.Code, f.Message = string(code), code.Omit(f.Message)
 	}
-	k.add(s, remedy, "%s", what)
 }
 
 // failed adds err as an Error, with the code and remedy that Read would report.
@@ -123,11 +124,7 @@ func (k *inspection) failed(err error) {
 		k.problem(Error, code, remedy, "%v", err)
 		return
 	}
-	what := stop.What
-	if stop.Err != nil {
-		what += ": " + stop.Err.Error()
-	}
-	k.problem(Error, errcode.Of(stop), stop.Remedy, "%s", what)
+	k.problem(Error, errcode.Of(stop), stop.Fix, "%s", stop.Detail())
 }
 
 // connect opens k.s, which the caller closes even after an error.

@@ -24,7 +24,7 @@ func TestCheckComparesSizes(t *testing.T) {
 	} {
 		k := &inspection{c: &Checker{MaxEvent: c.limit}, sv: &source.Server{Vars: map[string]string{"max_allowed_packet": c.packet}}}
 		k.sizes()
-		if warned := len(k.found) == 1 && k.found[0].Severity == Warning && strings.Contains(k.found[0].Remedy, "source.max_event to 64MiB"); warned != c.warn || !c.warn && len(k.found) > 0 {
+		if warned := len(k.found) == 1 && k.found[0].Severity == Warning && strings.Contains(k.found[0].Fix, "source.max_event to 64MiB"); warned != c.warn || !c.warn && len(k.found) > 0 {
 			t.Errorf("packet %q, limit %d: %+v", c.packet, c.limit, k.found)
 		}
 	}
@@ -33,7 +33,7 @@ func TestCheckComparesSizes(t *testing.T) {
 func TestCheckRejectsABinlogInInnoDB(t *testing.T) {
 	k := &inspection{c: &Checker{Diag: new(diagnose.Diagnoser)}, sv: &source.Server{Vars: map[string]string{"binlog_storage_engine": "innodb"}}}
 	k.logging()
-	if f := k.found[0]; f.Severity != Error || !strings.Contains(f.What, "binlog_storage_engine=innodb is not supported") {
+	if f := k.found[0]; f.Severity != Error || !strings.Contains(f.Summary(), "binlog_storage_engine=innodb is not supported") {
 		t.Errorf("%+v", k.found)
 	}
 }
@@ -57,7 +57,7 @@ func TestSelectGrants(t *testing.T) {
 		if !errors.As(k.Classify(&mysql.MyError{Code: mysql.ER_DBACCESS_DENIED_ERROR}), &stop) {
 			t.Fatal("no stop")
 		}
-		if got, want := asLines(stop.Remedy), "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO 'u'@'HOST';\n"+c.want; got != want {
+		if got, want := asLines(stop.Fix), "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO 'u'@'HOST';\n"+c.want; got != want {
 			t.Errorf("%q:\n%s\nwant\n%s", c.patterns, got, want)
 		}
 	}

@@ -128,9 +128,9 @@ func (k *inspection) failover(ctx context.Context, from *source.Session, current
 	case end.ByFile && end.Fingerprint.Last.IsZero():
 		k.add(Warning, "run check again after a write", "cannot rehearse a failover from %s: the recent binlog has no transaction", from.Address)
 	case errcode.CureOf(err) == errcode.Earliest && !k.c.ColumnRules:
-		k.add(Warning, "compare its tables with its primary's", "a failover from %s to this server would continue with a drift record: %s", from.Address, stop.What)
+		k.add(Warning, "compare its tables with its primary's", "a failover from %s to this server would continue with a drift record: %s", from.Address, stop.Problem)
 	case permanent:
-		k.add(Warning, "fix that, or remove the server from source.address", "a failover from %s to this server would stop: %s", from.Address, stop.What)
+		k.add(Warning, "fix that, or remove the server from source.address", "a failover from %s to this server would stop: %s", from.Address, stop.Problem)
 	default:
 		k.add(Warning, "run check again", "cannot rehearse a failover from %s: %v", from.Address, err)
 	}

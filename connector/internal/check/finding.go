@@ -1,30 +1,20 @@
 package check
 
-import "strings"
+import (
+	"strings"
 
-// Severity ranks a [Finding].
-type Severity uint8
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
+)
+
+// Finding is one result of a check. In its fix, lines that end with ";" are SQL statements.
+type Finding = finding.Finding
 
 // The severities.
 const (
-	OK      Severity = iota // no action needed
-	Warning                 // capture works, with a risk
-	Error                   // capture fails or misses changes
+	OK      = finding.Info    // no action needed
+	Warning = finding.Warning // capture works, with a risk
+	Error   = finding.Error   // capture fails or misses changes
 )
-
-// String returns "ok", "warning" or "error".
-func (s Severity) String() string { return [...]string{"ok", "warning", "error"}[s] }
-
-// Finding is one result of a check.
-type Finding struct {
-	Severity Severity
-	Address  string // the source address that was checked
-	What     string // the result; for an Error it starts with the error code
-	Remedy   string // the fix, if any; lines that end with ";" are SQL statements
-
-	// Brief is a short form of advice that needs no action, and "" for other findings.
-	Brief string
-}
 
 // asLines puts each SQL statement of a remedy on its own line, ready to paste.
 func asLines(remedy string) string {

@@ -36,13 +36,13 @@ func TestManagedServices(t *testing.T) {
 		k.durability()
 		k.gtids()
 		k.failed(k.c.Diag.Purged("purged", nil))
-		k.failed(&binlog.StopError{Remedy: schema.FullMetadata(false, "8.0.33")})
-		k.failed(&binlog.StopError{Remedy: schema.FullMetadata(true, "10.11.0")})
+		k.failed(&binlog.StopError{Fix: schema.FullMetadata(false, "8.0.33")})
+		k.failed(&binlog.StopError{Fix: schema.FullMetadata(true, "10.11.0")})
 		if tc.want.Retention != source.RDSRetentionRemedy { // that needs a server
 			k.retention(t.Context())
 		}
 		for _, f := range k.found {
-			if f.Severity == OK || strings.Contains(f.Remedy, "SET ") || strings.Contains(f.Remedy, "option file") {
+			if f.Severity == OK || strings.Contains(f.Fix, "SET ") || strings.Contains(f.Fix, "option file") {
 				t.Errorf("%s: %+v", tc.want.Name, f)
 			}
 		}

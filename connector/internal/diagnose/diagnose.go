@@ -54,7 +54,7 @@ type Diagnoser struct {
 
 // Fatal returns an error that ends Read.
 func (d *Diagnoser) Fatal(code errcode.Code, what, remedy string, err error) *binlog.StopError {
-	return &binlog.StopError{Code: string(code), Destination: d.Destination, What: what, Remedy: remedy, Err: err}
+	return &binlog.StopError{Code: code, Destination: d.Destination, Problem: what, Fix: remedy, Err: err}
 }
 
 // Gone reports a lost position. class is event.ErrPurged or event.ErrNoPosition.
@@ -129,7 +129,7 @@ const (
 // Classify turns a permanent source error into a *binlog.StopError. Callers retry all
 // other errors.
 func (d *Diagnoser) Classify(err error) error {
-	if err == nil || errors.As(err, new(*binlog.StopError)) {
+	if err == nil || binlog.IsStop(err) {
 		return err
 	}
 	if errors.As(err, new(*binlog.TooLargeError)) {
@@ -158,12 +158,12 @@ func (d *Diagnoser) Classify(err error) error {
 	}
 	var dial *net.OpError
 	if budget.Refused(err) || errors.Is(err, budget.ErrLimit) {
-		return errcode.SourceConnectionLimit.Errorf("%w; fix: %s", err, limitRemedy)
+		return errcode.SourceConnectionLimit.Errorf("%w", err).WithFix(limitRemedy)
 	}
 	notConnected := errors.As(err, &dial) && dial.Op == "dial"
 	if notConnected || errors.As(err, new(*net.DNSError)) || mysqldial.IsTLSError(err) {
 		code, remedy := ConnectionRemedy(err)
-		return code.Errorf("the source cannot be reached: %w; fix: %s", err, remedy)
+		return code.Errorf("the source cannot be reached: %w", err).WithFix(remedy)
 	}
 	return err
 }
@@ -171,7 +171,7 @@ func (d *Diagnoser) Classify(err error) error {
 // DialFailed gives a failed login its code, also for callers that do not classify errors.
 func (d *Diagnoser) DialFailed(err error) error {
 	classified := d.Classify(err)
-	if _, permanent := errors.AsType[*binlog.StopError](classified); permanent {
+	if binlog.IsStop(classified) {
 		return classified
 	}
 	return errcode.Of(classified).Wrap(err)
@@ -255,7 +255,7 @@ func Evicted(err error) bool {
 // StopOf adds the destination's name to a stop.
 func (d *Diagnoser) StopOf(err error) error {
 	if stop, ok := errors.AsType[*binlog.StopError](err); ok && stop.Destination == "" {
-		return &binlog.StopError{Destination: d.Destination, Code: stop.Code, What: stop.What, Remedy: stop.Remedy, Err: stop.Err}
+		return &binlog.StopError{Destination: d.Destination, Message: stop.Message}
 	}
 	return err
 }

@@ -40,7 +40,7 @@ func TestUnreachableRemedies(t *testing.T) {
 func TestInsideAnEvent(t *testing.T) {
 	err := new(Diagnoser).Classify(&binlog.ServerError{Code: 1236, Message: "log event entry exceeded max_allowed_packet; Increase max_allowed_packet on source; the first event 'binlog.000001' at 5"})
 	var stop *binlog.StopError
-	if !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "offset where a transaction ends") {
+	if !errors.As(err, &stop) || !strings.Contains(stop.Fix, "offset where a transaction ends") {
 		t.Error(err)
 	}
 }
@@ -49,10 +49,10 @@ func TestJudge(t *testing.T) {
 	d := &Diagnoser{}
 	stops := func(err error) string {
 		if stop, ok := errors.AsType[*binlog.StopError](d.Classify(err)); ok {
-			if stop.Remedy == "" {
+			if stop.Fix == "" {
 				t.Errorf("no remedy: %v", stop)
 			}
-			return stop.Code
+			return string(stop.Code)
 		}
 		return ""
 	}

@@ -20,24 +20,24 @@ func (d *Diagnoser) classifyLogin(err error, number uint16) error {
 		number = mysqldial.InsecureTransport
 	}
 	if errors.Is(err, mysqldial.ErrPlugin) {
-		stop.Remedy = "use an account with caching_sha2_password, mysql_native_password or ed25519"
+		stop.Fix = "use an account with caching_sha2_password, mysql_native_password or ed25519"
 		return stop
 	}
 	expired := number == mysql.ER_MUST_CHANGE_PASSWORD || number == mysql.ER_MUST_CHANGE_PASSWORD_LOGIN
 	switch number {
 	case mysql.ER_ACCESS_DENIED_ERROR, mysql.ER_ACCESS_DENIED_NO_PASSWORD_ERROR, mysqldial.AccountLocked,
 		mysql.ER_MUST_CHANGE_PASSWORD, mysql.ER_MUST_CHANGE_PASSWORD_LOGIN:
-		stop.Remedy = d.passwordRemedy()
+		stop.Fix = d.passwordRemedy()
 		if d.Rotates && d.loggedIn.Load() {
 			// During a rotation, the account and the file cannot change at the same moment.
-			stop.Remedy = "update source.password_file or the IAM policy; no restart is needed"
+			stop.Fix = "update source.password_file or the IAM policy; no restart is needed"
 			retried = true
 		}
 		if number == mysqldial.AccountLocked {
-			stop.Remedy = d.unlockRemedy()
+			stop.Fix = d.unlockRemedy()
 		}
 		if expired {
-			stop.Remedy = "the password has expired; run on the source: ALTER USER " + d.AccountName() + " IDENTIFIED BY '<password>'"
+			stop.Fix = "the password has expired; run on the source: ALTER USER " + d.AccountName() + " IDENTIFIED BY '<password>'"
 		}
 	case mysqldial.InsecureTransport:
 		stop = d.Fatal(errcode.SourceTLS, "the source requires TLS", mysqldial.TLSFix(err, "source.tls"), err)
@@ -49,7 +49,7 @@ func (d *Diagnoser) classifyLogin(err error, number uint16) error {
 		if !paused || !refusal.OfAccount || number == 0 {
 			return nil
 		}
-		stop.Remedy = d.unlockRemedy() // some of these locks expire
+		stop.Fix = d.unlockRemedy() // some of these locks expire
 		retried = true
 	}
 	if retried {
@@ -59,7 +59,7 @@ func (d *Diagnoser) classifyLogin(err error, number uint16) error {
 }
 
 func retriedError(stop *binlog.StopError) error {
-	return errcode.Code(stop.Code).Errorf("%s: %w; fix: %s", stop.What, stop.Err, stop.Remedy)
+	return stop.Code.Errorf("%s: %w", stop.Problem, stop.Err).WithFix(stop.Fix)
 }
 
 func (d *Diagnoser) unlockRemedy() string {
@@ -81,11 +81,14 @@ func (d *Diagnoser) passwordRemedy() string {
 }
 
 // Outage returns one error for several addresses. It is retried even if some of errs are permanent.
-func Outage(errs []error) error { return &outage{errs} }
+func Outage(errs []error) error {
+	return &outage{errcode.Quote(errors.Join(errs...)), errs}
+}
 
-type outage struct{ errs []error }
-
-func (o *outage) Error() string { return Joined(o.errs) }
+type outage struct {
+	*errcode.Message
+	errs []error
+}
 
 // As reveals only a pause, whose end the status shows.
 func (o *outage) As(target any) bool {

@@ -37,7 +37,7 @@ func TestOutageShowsAPauseButNoStop(t *testing.T) {
 	d := new(Diagnoser)
 	refused := d.DialFailed(&mysqldial.Refusal{Err: mysql.NewError(mysql.ER_ACCESS_DENIED_ERROR, "denied"), OfAccount: true})
 	err := d.Classify(Outage([]error{io.EOF, refused}))
-	if errors.As(err, new(*binlog.StopError)) || !errors.As(err, new(*mysqldial.Refusal)) || err.Error() != Joined([]error{io.EOF, refused}) {
+	if errors.As(err, new(*binlog.StopError)) || !errors.As(err, new(*mysqldial.Refusal)) || err.Error() != "EOF; "+refused.Error() {
 		t.Error(err)
 	}
 }

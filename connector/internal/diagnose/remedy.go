@@ -24,7 +24,7 @@ var setStatement = regexp.MustCompile(`(?:run on the source: |run )?SET (?:GLOBA
 func (d *Diagnoser) AdaptRemedy(err error) error {
 	var stop *binlog.StopError
 	if sv := d.KnownServer(); sv.Provider != nil && errors.As(err, &stop) {
-		stop.Remedy = setStatement.ReplaceAllString(stop.Remedy, sv.SetVariable("${1}", "${2}"))
+		stop.Fix = setStatement.ReplaceAllString(stop.Fix, sv.SetVariable("${1}", "${2}"))
 	}
 	return err
 }
@@ -39,15 +39,6 @@ func Names(names []string) string {
 		text += ", ..."
 	}
 	return text
-}
-
-// Joined returns the texts of errors on one line.
-func Joined(errs []error) string {
-	var s []string
-	for _, e := range errs {
-		s = append(s, e.Error())
-	}
-	return strings.Join(s, "; ")
 }
 
 // GrantOn returns the statement that lets our account read a table.

@@ -68,8 +68,8 @@ func (d *Dialer) Same(ctx context.Context, addr string, sv *source.Server) (*sou
 	s, found, err := d.Until(ctx, addr, sv.Is)
 	if err == nil && !sv.Is(found) {
 		s.Close()
-		return nil, errcode.SourceUnreachable.Errorf("%s leads to server %s, but the stream comes from %s; "+
-			"fix: unless this is a failover, make each source.address lead to one server at a time", addr, found.UUID, sv.UUID)
+		return nil, errcode.SourceUnreachable.Errorf("%s leads to server %s, but the stream comes from %s", addr, found.UUID, sv.UUID).
+			WithFix("unless this is a failover, make each source.address lead to one server at a time")
 	}
 	return s, err
 }

@@ -53,7 +53,7 @@ type Conflict struct {
 func (c *Conflict) Unwrap() error { return c.error }
 
 func newConflict(problem, remedy string, pause time.Duration) error {
-	return &Conflict{errcode.SourceServerIDConflict.Errorf("%s; reading resumes when it has gone; fix: %s", problem, remedy), pause}
+	return &Conflict{errcode.SourceServerIDConflict.Errorf("%s; reading resumes when it has gone", problem).WithFix(remedy), pause}
 }
 
 // Claim returns the Claim of a new reader.

@@ -95,7 +95,7 @@ func (g *Guard) readWithin(p []byte, timeout time.Duration) (int, error) {
 		if n == 0 && time.Now().Before(until) {
 			continue // interrupted
 		}
-		return n, errcode.SourceUnreachable.Errorf("no event or heartbeat from %s for %v: %w; fix: check the network and the server", g.nc.RemoteAddr(), timeout, err)
+		return n, errcode.SourceUnreachable.Errorf("no event or heartbeat from %s for %v: %w", g.nc.RemoteAddr(), timeout, err).WithFix("check the network and the server")
 	}
 }
 

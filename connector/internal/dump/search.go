@@ -60,8 +60,8 @@ func (c *Client) search(wait func(limit time.Duration) error) error {
 	took := time.Since(began)
 	c.searches.locked(func() { c.searches.longest = max(c.searches.longest, min(took, limit)) })
 	if took >= limit && err != nil {
-		return errcode.SourceUnreachable.Errorf("the source has not found a GTID in its binlog within %v, so the next attempt waits twice as long: %w; "+
-			"fix: if this repeats, check the network and the server's disk", limit, os.ErrDeadlineExceeded)
+		return errcode.SourceUnreachable.Errorf("the source has not found a GTID in its binlog within %v, so the next attempt waits twice as long: %w", limit, os.ErrDeadlineExceeded).
+			WithFix("if this repeats, check the network and the server's disk")
 	}
 	return err
 }

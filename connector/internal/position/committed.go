@@ -41,8 +41,8 @@ func (b *Binlog) end(ctx context.Context, exact bool) (event.Position, error) {
 		}
 	}
 	if !b.sv.MariaDB && !b.s.Hung() {
-		return event.Position{}, errcode.SourceCommitPending.Errorf("%s has a transaction in progress, which without GTIDs hides its last commit; "+
-			"fix: wait for that transaction, or for the backup that blocks it", b.s.Address)
+		return event.Position{}, errcode.SourceCommitPending.Errorf("%s has a transaction in progress, which without GTIDs hides its last commit", b.s.Address).
+			WithFix("wait for that transaction, or for the backup that blocks it")
 	}
 	return event.Position{}, b.s.CommitPending("the end of its binlog is unknown")
 }

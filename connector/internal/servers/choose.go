@@ -206,7 +206,7 @@ func (l *List) unreachable(errs []error) error {
 		return errs[0]
 	}
 	for _, err := range errs {
-		if _, permanent := errors.AsType[*binlog.StopError](l.Diag.Classify(err)); !permanent {
+		if !binlog.IsStop(l.Diag.Classify(err)) {
 			return diagnose.Outage(errs)
 		}
 	}

@@ -205,7 +205,7 @@ func (r *rival) compare(ctx context.Context) (err error) {
 			w.list.Log.Info("leaving a server that no longer receives changes", "address", current.address, "next", other.address)
 			w.moveTo(&other)
 			return nil
-		} else if _, permanent := errors.AsType[*binlog.StopError](err); !permanent {
+		} else if !binlog.IsStop(err) {
 			return err
 		}
 		v = diverged
@@ -252,7 +252,7 @@ func (r *rival) search(ctx context.Context, read event.Position, current, other 
 	result := r.contest.divergedIfLive(current, other)
 	if read.GTIDs.IsEmpty() {
 		_, more, err := r.w.list.Positions.On(r.s, other.Server).Translate(ctx, &event.Cursor{Position: read})
-		switch _, permanent := errors.AsType[*binlog.StopError](err); {
+		switch permanent := binlog.IsStop(err); {
 		case err == nil && more:
 			result = ahead
 		case err == nil:
@@ -290,9 +290,7 @@ func (r *rival) report(ctx context.Context, v verdict, current, other *Observati
 	end, err := r.w.list.Positions.On(r.s, other.Server).End(ctx)
 	if err == nil {
 		diverged := errcode.SourceDiverged.Errorf(
-			"%s has transactions that do not reach %s, and the stream cannot move there without losing its position; "+
-				"fix: repair replication, or remove the wrong server from source.address",
-			other.address, current.address)
+			"%s has transactions that do not reach %s, and the stream cannot move there without losing its position", other.address, current.address)
 		// The stream has not stopped, so nothing else adds this to the status.
 		advice := errcode.Advice{Action: "continue on " + other.address, Command: "binlogmq recover --choice snapshot", Fallback: true}
 		r.w.setDivergence(r.address, &Divergence{End: end, Err: errcode.Advise(diverged, advice)})

@@ -45,10 +45,10 @@ func (a answer) waiting(problem string) error {
 	const remove = "to give up the position, remove that server from source.address"
 	switch a.prospect {
 	case silent:
-		return errcode.SourceUnreachable.Errorf("%s; waiting for %s, which may have the position; fix: make it reachable; %s", problem, a.address, remove)
+		return errcode.SourceUnreachable.Errorf("%s; waiting for %s, which may have the position", problem, a.address).WithFixf("make it reachable; %s", remove)
 	case outdated:
-		return errcode.SourceReplicationStopped.Errorf("%s; waiting for %s, which has the position but lacks later transactions that were published; "+
-			"fix: let it replicate them; %s", problem, a.address, remove)
+		return errcode.SourceReplicationStopped.Errorf("%s; waiting for %s, which has the position but lacks later transactions that were published", problem, a.address).
+			WithFixf("let it replicate them; %s", remove)
 	}
 	return fmt.Errorf("%s; waiting for replication on %s", problem, a.address)
 }

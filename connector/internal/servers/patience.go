@@ -88,7 +88,7 @@ func (p *Patience) Judge(ctx context.Context, s *source.Session, sv *source.Serv
 // problemOf describes a loss without its code and remedy, which do not apply yet.
 func problemOf(s *source.Session, lost error) string {
 	stop, _ := errors.AsType[*binlog.StopError](lost)
-	return s.Address + ": " + stop.What
+	return s.Address + ": " + stop.Problem
 }
 
 // ask returns the deciding answer for a position that the server of s lacks.
@@ -136,7 +136,7 @@ func (p *Patience) prospectOf(ctx context.Context, s *source.Session, sv *source
 	}
 	log := p.list.Positions.On(s, sv)
 	err := log.CanResume(ctx, pos)
-	_, permanent := errors.AsType[*binlog.StopError](err)
+	permanent := binlog.IsStop(err)
 	o, observeErr := p.list.Observe(ctx, s, sv)
 	switch gap := position.Gap(lost); {
 	case permanent && !position.IsBehind(err):
@@ -160,7 +160,7 @@ func (p *Patience) prospectOf(ctx context.Context, s *source.Session, sv *source
 	switch err := log.CanResume(ctx, saved); {
 	case position.IsBehind(err):
 		return outdated
-	case err != nil && !errors.As(err, new(*binlog.StopError)):
+	case err != nil && !binlog.IsStop(err):
 		return silent
 	}
 	return has

@@ -160,8 +160,8 @@ func (l *List) confirms(ctx context.Context, former Primary, primary, replica ca
 
 func noPrimary(former Primary, reason string) error {
 	return errcode.SourceAwaitingPrimary.Errorf("waiting for a writable server after the semi-synchronous primary %s: %s, "+
-		"and the others may have transactions that never committed; "+
-		"fix: promote a replica, and list it in source.address; to read a replica instead, see binlogmq recover", former.Address, reason)
+		"and the others may have transactions that never committed", former.Address, reason).
+		WithFix("promote a replica, and list it in source.address; to read a replica instead, see binlogmq recover")
 }
 
 // formerPrimary returns the primary that restricts the choice of a server, which may be zero.

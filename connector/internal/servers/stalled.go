@@ -57,10 +57,11 @@ func stallOf(o *Observation, promotedIfWritable bool) error {
 	var why string
 	switch c := o.Replica.Stopped(); {
 	case o.Replica.Isolated != "":
-		return errcode.SourceReplicationStopped.Errorf("the Galera node at %s is not part of a working cluster: %s; fix: let it rejoin, or list the other nodes in source.address", o.address, o.Replica.Isolated)
+		return errcode.SourceReplicationStopped.Errorf("the Galera node at %s is not part of a working cluster: %s", o.address, o.Replica.Isolated).
+			WithFix("let it rejoin, or list the other nodes in source.address")
 	case o.Replica.LeftGroup():
-		return errcode.SourceReplicationStopped.Errorf("the member at %s gets no changes from its replication group: %s; "+
-			"fix: let it rejoin, or list the other members in source.address", o.address, o.Replica.Group.Problem)
+		return errcode.SourceReplicationStopped.Errorf("the member at %s gets no changes from its replication group: %s", o.address, o.Replica.Group.Problem).
+			WithFix("let it rejoin, or list the other members in source.address")
 	case c == nil:
 		return nil
 	case c.Receiving && c.Errno != "": // the error's text may contain row values
@@ -74,8 +75,8 @@ func stallOf(o *Observation, promotedIfWritable bool) error {
 	default:
 		why = "replication is stopped"
 	}
-	return errcode.SourceReplicationStopped.Errorf("the source at %s is a replica, but %s, so changes do not arrive; "+
-		"fix: restart replication, or list the primary in source.address; if it was promoted, remove its replication settings", o.address, why)
+	return errcode.SourceReplicationStopped.Errorf("the source at %s is a replica, but %s, so changes do not arrive", o.address, why).
+		WithFix("restart replication, or list the primary in source.address; if it was promoted, remove its replication settings")
 }
 
 // FindFiltered returns a *binlog.StopError if replication filters exclude captured tables.
@@ -95,11 +96,11 @@ func (l *List) FindFiltered(ctx context.Context, s *source.Session, sv *source.S
 // During an Aurora failover, the address briefly leads to a reader, which has none.
 func (l *List) OutageIfBinlogOff(err error) error {
 	stop, ok := errors.AsType[*binlog.StopError](err)
-	if !ok || stop.Code != string(errcode.SourceBinlogDisabled) {
+	if !ok || stop.Code != errcode.SourceBinlogDisabled {
 		return err
 	}
 	if !l.Selector.hasRead() && l.Diag.KnownServer().Vars["innodb_read_only"] != "ON" {
 		return err
 	}
-	return errcode.SourceBinlogDisabled.Errorf("the address leads to a server without a binary log; fix: wait for the failover to end, or else %s", stop.Remedy)
+	return errcode.SourceBinlogDisabled.New("the address leads to a server without a binary log").WithFixf("wait for the failover to end, or else %s", stop.Fix)
 }

@@ -69,7 +69,7 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 	case errors.As(err, &stop):
 		stop = new(*stop)
 		if request != "" { // without an ID, the command cancels the whole queue
-			stop.Remedy = strings.Replace(stop.Remedy, tableread.CancelCommand, errcode.Command("snapshot cancel", "", "--id", request, "--destination", stop.Destination), 1)
+			stop.Fix = strings.Replace(stop.Fix, tableread.CancelCommand, errcode.Command("snapshot cancel", "", "--id", request, "--destination", stop.Destination), 1)
 		}
 		err = stop
 		fallthrough
@@ -93,5 +93,5 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 }
 
 func (r *Runner) fatal(code errcode.Code, what, remedy string) error {
-	return &binlog.StopError{Code: string(code), Destination: r.Destination, What: what, Remedy: remedy}
+	return &binlog.StopError{Code: code, Destination: r.Destination, Problem: what, Fix: remedy}
 }

@@ -3,7 +3,6 @@ package snapshotter
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -44,7 +43,7 @@ func (j *job) inheritFailures() {
 
 // setback describes the failures, or returns nil if the job has other work.
 func (j *job) setback() *setback {
-	if j.planning.blocks() && errors.As(j.planning.err, new(*binlog.StopError)) && (!j.listed || len(j.active)+len(j.pending) == 0) {
+	if j.planning.blocks() && binlog.IsStop(j.planning.err) && (!j.listed || len(j.active)+len(j.pending) == 0) {
 		return &setback{err: j.planning.err, retryAt: j.planning.retryAt, planning: j.planning}
 	}
 	if !j.listed || j.listedAt != j.progress.Noted && len(j.pending) == 0 || len(j.active) == 0 || len(j.pending) > 0 && len(j.active) < maxActive ||

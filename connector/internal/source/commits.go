@@ -150,7 +150,7 @@ const CommitPendingRemedy = "check its semi-synchronous replicas"
 
 // CommitPending returns the temporary error for a question that must wait for the server's commits.
 func (s *Session) CommitPending(what string) error {
-	return errcode.SourceCommitPending.Errorf("%s has not committed transactions that it has logged, so %s; fix: %s", s.Address, what, CommitPendingRemedy)
+	return errcode.SourceCommitPending.Errorf("%s has not committed transactions that it has logged, so %s", s.Address, what).WithFix(CommitPendingRemedy)
 }
 
 // IsCommitPending reports whether err is from [Session.CommitPending].

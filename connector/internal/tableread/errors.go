@@ -52,8 +52,8 @@ func disconnected(err error) bool {
 
 // Unreadable returns the error for a table that needs an operator.
 func Unreadable(destination string, name ddl.Name, err error) error {
-	return &binlog.StopError{Code: string(errcode.SnapshotTableUnreadable), Destination: destination, Err: err,
-		What: "table " + name.String() + " cannot be read for a snapshot", Remedy: "fix the table, or request a snapshot without it after running: " + CancelCommand}
+	return &binlog.StopError{Code: errcode.SnapshotTableUnreadable, Destination: destination, Err: err,
+		Problem: "table " + name.String() + " cannot be read for a snapshot", Fix: "fix the table, or request a snapshot without it after running: " + CancelCommand}
 }
 
 func (l *link) unreadable(name ddl.Name, err error) error {
@@ -61,5 +61,5 @@ func (l *link) unreadable(name ddl.Name, err error) error {
 }
 
 func (l *link) fatal(code errcode.Code, what, remedy string, err error) error {
-	return &binlog.StopError{Code: string(code), Destination: l.reader.Destination, What: what, Remedy: remedy, Err: err}
+	return &binlog.StopError{Code: code, Destination: l.reader.Destination, Problem: what, Fix: remedy, Err: err}
 }

@@ -122,7 +122,7 @@ func (s *selection) run(ctx context.Context, sql string, visit func([]snapshot.F
 	case errors.Is(err, snapshot.ErrTruncated):
 		return s.fatal(errcode.SnapshotRowTooLarge, fmt.Sprintf("the source truncates a value of table %s, because it exceeds max_allowed_packet", s.q.Table),
 			"raise max_allowed_packet on the source; the next attempt reads the value again", nil)
-	case errors.As(err, new(*binlog.StopError)):
+	case binlog.IsStop(err):
 		return err
 	case errors.Is(err, errRowTooLarge):
 		return s.fatal(errcode.SnapshotRowTooLarge, fmt.Sprintf("a row of table %s exceeds %d bytes", s.q.Table, s.reader.MaxRow),

@@ -129,8 +129,7 @@ func (l *link) poll(ctx context.Context, visible func() (bool, error)) error {
 			return err
 		}
 		if time.Since(begin) > visibleTimeout {
-			return errcode.SnapshotCommitPending.Errorf("logged transactions are not confirmed as committed after %v on %s; "+
-				"fix: check semi-synchronous replicas and stalled sinks; without GTIDs, set binlog_order_commits=ON", visibleTimeout, l.server.Address)
+			return errcode.SnapshotCommitPending.Errorf("logged transactions are not confirmed as committed after %v on %s", visibleTimeout, l.server.Address)
 		}
 		if err := backoff.Wait(ctx); err != nil {
 			return err

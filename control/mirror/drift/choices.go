@@ -2,12 +2,12 @@ package drift
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // The choices of a recovery request that apply to drift.
@@ -161,7 +161,7 @@ func (in Approved) apply(c *change) {
 }
 
 // ErrRecounted refuses an adoption whose number of keys is outdated.
-var ErrRecounted = errors.New("the number of keys has changed; fix: run the command again")
+var ErrRecounted = errcode.New("the number of keys has changed").WithFix("run the command again")
 
 // Adopted lets the next repair delete the other producers' keys that were counted. It
 // changes all tables or none.
@@ -196,7 +196,7 @@ func (in Adopted) check(t *Table) error {
 		if t.Obstacle == policy.AtLeastOnce || t.Obstacle == policy.ProtectedKey {
 			r, reason = remedies[t.Obstacle], "the sink's settings do not allow it to delete them"
 		}
-		return fmt.Errorf("cannot adopt %d keys, because %s; fix: %s", t.Others.Keys, reason, r.Change)
+		return errcode.Errorf("cannot adopt %d keys, because %s", t.Others.Keys, reason).WithFix(r.Change)
 	case !in.Counted.IsZero() && t.Others.Counted.After(in.Counted):
 		return ErrRecounted
 	}

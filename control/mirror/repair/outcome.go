@@ -71,7 +71,8 @@ func (j *job) noteUnreachable(table drift.SinkTable, reason string) {
 
 func (j *job) refuse(a drift.Attempt, err error) {
 	in := drift.Refused{Attempt: a, Basis: j.basisHash("")}
-	in.Problem, in.Fix = errcode.Split(errcode.Text(err))
+	m := errcode.Flatten(err)
+	in.Problem, in.Fix = m.Summary(), m.Hint()
 	j.report(in)
 }
 
@@ -119,7 +120,8 @@ func problem(r *verify.Result) string {
 // noteFailure delays a table's next comparison, or for a shared name the next listing.
 func (j *job) noteFailure(a drift.Attempt, err error) {
 	in := drift.Failed{Attempt: a, Outage: !j.Host.Ready(j.sink.Name), Locked: IsLocked(err)}
-	in.Problem, in.Fix = errcode.Split(errcode.Text(err))
+	m := errcode.Flatten(err)
+	in.Problem, in.Fix = m.Summary(), m.Hint()
 	before := j.Drifts.Of(a.Table, "").Failures
 	j.report(in)
 	switch failures := j.Drifts.Of(a.Table, "").Failures; {

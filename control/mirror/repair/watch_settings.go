@@ -48,7 +48,7 @@ func (w *watcher) watchSettings(ctx context.Context) {
 		}
 		text := ""
 		if warning, ok := factory.TopicCommands(known.commands); ok {
-			text = warning.String()
+			text = warning.Error()
 		}
 		w.OnTopicCommands(w.sink.Name, text)
 		round++

@@ -44,7 +44,8 @@ func (s *sinkCursor) loadCursor(ctx context.Context) (*event.Cursor, error) {
 	defer cancel()
 	r, err := s.store.Load(ctx, state.SinkID(s.destination.Name, s.sink.Name))
 	if errors.Is(err, meta.ErrNotFound) || err == nil && len(r.Cursor.State) == 0 {
-		return nil, errcode.VerifySinkBehind.Errorf("the sink has no cursor in %s; fix: start binlogmq first, and run verify with access to its state", factory.StateLocation(s.cfg))
+		return nil, errcode.VerifySinkBehind.Errorf("the sink has no cursor in %s", factory.StateLocation(s.cfg)).
+			WithFix("start binlogmq first, and run verify with access to its state")
 	}
 	if err != nil {
 		return nil, factory.ExplainStateTimeout(s.cfg, err)
@@ -146,8 +147,8 @@ func (s *sinkCursor) awaitPublished(ctx context.Context, compared func(schema, t
 			last, moved = cursor.Last(), time.Now()
 		case stalled:
 			s.stalledAt, s.stalledSince = last, moved
-			return errcode.VerifySinkBehind.Errorf("the sink has unpublished changes, and has stayed at %s for %v; fix: start binlogmq or resume the sink, or raise --wait; if the sink has failed, run `binlogmq recover`",
-				state.PositionText(cursor.Position), s.opts.Wait)
+			return errcode.VerifySinkBehind.Errorf("the sink has unpublished changes, and has stayed at %s for %v", state.PositionText(cursor.Position), s.opts.Wait).
+				WithFix("start binlogmq or resume the sink, or raise --wait; if the sink has failed, run `binlogmq recover`")
 		}
 		if err := backoff.Wait(ctx); err != nil {
 			return err
@@ -164,8 +165,8 @@ func (s *sinkCursor) explainUnreadable(ctx context.Context, check func(context.C
 	if known, err := check(ctx, at); known && err == nil && !at.GTIDs.IsEmpty() {
 		return nil
 	}
-	return errcode.SourceBinlogPurged.Errorf("the sink's cursor is at %s, which the source has purged; fix: choose a new position, then verify again; to see the choices, run: %s",
-		state.PositionText(at), executor.Command(s.cfg.Path(), s.destination.Name, s.sink.Name, ""))
+	return errcode.SourceBinlogPurged.Errorf("the sink's cursor is at %s, which the source has purged", state.PositionText(at)).
+		WithFixf("choose a new position, then verify again; to see the choices, run: %s", executor.Command(s.cfg.Path(), s.destination.Name, s.sink.Name, ""))
 }
 
 // checkNotRewinding fails while the sink republishes old changes, which its
@@ -176,7 +177,7 @@ func (s *sinkCursor) checkNotRewinding(ctx context.Context) error {
 	if active, err := state.NewRewind(s.store, state.SinkID(s.destination.Name, s.sink.Name)).Active(ctx); !active {
 		return factory.ExplainStateTimeout(s.cfg, err)
 	}
-	return errcode.VerifySinkBehind.New("the sink is rewinding, so its topics end with old values; fix: wait until binlogmq status shows that it has caught up")
+	return errcode.VerifySinkBehind.New("the sink is rewinding, so its topics end with old values").WithFix("wait until binlogmq status shows that it has caught up")
 }
 
 // checkSettings rejects a configuration that the sink does not run with. It
@@ -197,7 +198,7 @@ func (s *sinkCursor) checkSettings() error {
 		s.settings = previewer.Settings()
 	}
 	if len(s.saved.Recipe) > 0 && !bytes.Equal(s.saved.Recipe, s.settings) {
-		return errcode.VerifySettingsDiffer.Errorf("the sink's saved output settings differ from those in %s; fix: use the file that binlogmq runs with, or apply this one with: binlogmq reload", s.cfg.Path())
+		return errcode.VerifySettingsDiffer.Errorf("the sink's saved output settings differ from those in %s", s.cfg.Path())
 	}
 	s.matched = true
 	return nil

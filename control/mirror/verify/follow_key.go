@@ -25,7 +25,8 @@ type rowKey struct {
 // parseRowKey takes a text for each column of the message key.
 func parseRowKey(t *table, texts []string) (*rowKey, error) {
 	if len(texts) != len(t.layout.Key) {
-		return nil, errcode.CLIUsage.Errorf("the message key is (%s); fix: give one --key for each of these columns, in this order", strings.Join(t.keyColumnNames(), ", "))
+		return nil, errcode.CLIUsage.Errorf("the message key is (%s)", strings.Join(t.keyColumnNames(), ", ")).
+			WithFix("give one --key for each of these columns, in this order")
 	}
 	image, values, err := message.ParseKey(t.definition, t.layout.Key, texts)
 	if err != nil {
@@ -35,13 +36,13 @@ func parseRowKey(t *table, texts []string) (*rowKey, error) {
 	for _, i := range t.layout.Key {
 		c := &t.definition.Columns[i]
 		if c.Class == event.ClassFloat && !t.usesOwnKey() {
-			return nil, errcode.VerifyNotComparable.Errorf("a lookup may miss the exact value of the FLOAT column %s; fix: verify the table without --key", c.Name)
+			return nil, errcode.VerifyNotComparable.Errorf("a lookup may miss the exact value of the FLOAT column %s", c.Name).WithFix("verify the table without --key")
 		}
 		k.columns = append(k.columns, keyColumn{Column: c})
 	}
 	condition, err := k.condition(&Parents{Types: k.types(), Values: []foreignkey.Tuple{foreignkey.NewTuple(values)}})
 	if err != nil {
-		return nil, errcode.CLIUsage.Errorf("--key: %w; fix: write it as SELECT shows it", err)
+		return nil, errcode.CLIUsage.Errorf("--key: %w", err).WithFix("write it as SELECT shows it")
 	}
 	return &rowKey{table: t, image: image, condition: condition, digests: map[keyDigest]bool{}}, nil
 }

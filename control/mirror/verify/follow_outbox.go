@@ -27,7 +27,7 @@ func (s *services) outboxOf(name connector.TableName) *config.Outbox {
 // gone, so it reads every topic that the sink has used and that the outbox can route to.
 func (s *selection) followEvents(ctx context.Context, outbox *config.Outbox, r *Result) error {
 	if len(s.session.opts.Key) != 1 {
-		return errcode.CLIUsage.New("the table is an outbox; fix: give one --key, with an event's ID or message key")
+		return errcode.CLIUsage.New("the table is an outbox").WithFix("give one --key, with an event's ID or message key")
 	}
 	topics := slices.DeleteFunc(slices.Sorted(maps.Keys(s.session.saved.Partitions)), func(topic string) bool {
 		return !factory.OutboxMayUse(*outbox, topic) || len(s.session.routedTo(topic)) > 0

@@ -129,7 +129,7 @@ func messageFormat(s *config.Sink) (f message.Format, err error) {
 	}
 	if flat := factory.FlatLayout(s); flat != nil {
 		if flat.DropsDeletes {
-			return f, errcode.VerifyNotComparable.New("the sink drops deletes, so its topics keep deleted rows; fix: publish deletes as tombstones or flagged rows")
+			return f, errcode.VerifyNotComparable.New("the sink drops deletes, so its topics keep deleted rows").WithFix("publish deletes as tombstones or flagged rows")
 		}
 		f.Envelope, f.Added, f.Deleted = message.Flat, flat.Added, flat.Deleted
 	}

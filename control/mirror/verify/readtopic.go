@@ -180,7 +180,7 @@ func (c *topicReader) isDeleted(ctx context.Context, p *partition) bool {
 }
 
 func topicError(ctx context.Context, err error) error {
-	return cmp.Or(context.Cause(ctx), errcode.VerifyTopicUnreadable.Errorf("cannot read the topic: %w; fix: check the connection, and the sink's permission to read", err))
+	return cmp.Or[error](context.Cause(ctx), errcode.VerifyTopicUnreadable.Errorf("cannot read the topic: %w", err))
 }
 
 // readMessage visits a record if it says something about a key.

@@ -114,7 +114,8 @@ func (s *selection) addTopic(ctx context.Context, name string, routed []connecto
 			continue
 		}
 		if topic.anonymous && obstacle >= 0 && t.result.Err == nil {
-			t.result.Err = errcode.VerifyNotComparable.Errorf("its messages look like those of %s, which cannot be compared; fix: set unique_keys: true on a route", tables[obstacle].result.Table)
+			t.result.Err = errcode.VerifyNotComparable.Errorf("its messages look like those of %s, which cannot be compared", tables[obstacle].result.Table).
+				WithFix("set unique_keys: true on a route")
 		}
 		t.id, s.tables = int32(len(s.tables)), append(s.tables, t)
 		if t.result.Err == nil {

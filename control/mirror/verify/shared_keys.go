@@ -59,7 +59,7 @@ func (c *keyJudge) sharedKeyError(a, b *entry) error {
 			}
 		}
 	}
-	return errcode.VerifyNotComparable.Errorf("the rows %s and %s have the same message key; fix: %s", nameOfA, nameOfB, fix)
+	return errcode.VerifyNotComparable.Errorf("the rows %s and %s have the same message key", nameOfA, nameOfB).WithFix(fix)
 }
 
 // losslessFix says how the values of a key column can keep their differences.

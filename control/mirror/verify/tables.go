@@ -64,7 +64,7 @@ func matches(patterns []string, name connector.TableName) bool {
 func (s *shaper) describe(ctx context.Context, t *table) (err error) {
 	if s.outboxOf(t.name) != nil {
 		t.result.Topic = ""
-		return errcode.VerifyNotComparable.New("an outbox publishes events, not the state of rows; fix: leave the table out with --tables")
+		return errcode.VerifyNotComparable.New("an outbox publishes events, not the state of rows").WithFix("leave the table out with --tables")
 	}
 	if t.definition == nil {
 		t.definition, err = s.source.Table(ctx, t.name)
@@ -75,7 +75,7 @@ func (s *shaper) describe(ctx context.Context, t *table) (err error) {
 	return s.applyRules(ctx, t)
 }
 
-var errNoKey = errcode.VerifyNotComparable.New(drift.NoKeyProblem + "; fix: add a primary key")
+var errNoKey = errcode.VerifyNotComparable.New(drift.NoKeyProblem).WithFix("add a primary key")
 
 // applyRules is describe for a table that has its definition.
 func (s *shaper) applyRules(ctx context.Context, t *table) (err error) {
@@ -87,11 +87,12 @@ func (s *shaper) applyRules(ctx context.Context, t *table) (err error) {
 	case t.keyless && !t.result.Dropped:
 		return errNoKey
 	case !t.keyless && len(t.layout.Key) == 0:
-		return errcode.VerifyNotComparable.New("the message key does not identify a row; fix: set key: primary_key and key_rule: unique, then take a snapshot")
+		return errcode.VerifyNotComparable.New("the message key does not identify a row").WithFix("set key: primary_key and key_rule: unique, then take a snapshot")
 	case len(t.layout.Skipped) > 0 && !s.opts.Rehearse:
-		return errcode.VerifyNotComparable.Errorf("a filter drops the table's %ss; fix: remove them from skip, or leave the table out of the mirror's tables or of verify --tables", t.layout.Skipped[0])
+		return errcode.VerifyNotComparable.Errorf("a filter drops the table's %ss", t.layout.Skipped[0]).
+			WithFix("remove them from skip, or leave the table out of the mirror's tables or of verify --tables")
 	case s.opts.Repair && t.layout.SkipsSnapshots:
-		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip")
+		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs").WithFix("remove snapshot from skip")
 	}
 	t.revealed, t.fill = s.revealedFields(t), s.fillScopeOf(t)
 	t.imager = message.NewImager(&s.format.Format, timeformat.MarkKeys(t.definition, t.layout.Key...), t.revealed, t.layout.KeyNames.Of)

@@ -83,7 +83,8 @@ type Verifier struct {
 // New returns a Verifier, which the caller closes. It only reads from store.
 func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.Store, opts Options, log *slog.Logger) (*Verifier, error) {
 	if s.Kafka == nil && s.Pulsar == nil {
-		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read; fix: choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
+		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read").
+			WithFix("choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
 	}
 	opts.sortMemory, opts.inspectedKeys = sortMemory, inspectedKeys
 	v := &Verifier{session: newSession(&services{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}), current: new(selection), merged: map[string]*mergedTables{}}
@@ -244,7 +245,7 @@ func (v *Verifier) Unreadable(ctx context.Context) (results []*Result, err error
 	for hidden, denial := range denied {
 		if name, omitted := v.current.omitted(hidden); omitted && !denial.Parent && v.session.opts.Drift.Of(hidden, "").Dropped.IsZero() {
 			results = append(results, &Result{Name: name, Destination: v.session.destination.Name, Sink: v.session.sink.Name, Table: hidden.Name(),
-				Err: errcode.SourcePrivilegeMissing.Errorf("%s; fix: %s", denial.Problem, denial.Fix)})
+				Err: errcode.SourcePrivilegeMissing.New(denial.Problem).WithFix(denial.Fix)})
 		}
 	}
 	slices.SortFunc(results, func(a, b *Result) int { return strings.Compare(a.Table, b.Table) })
@@ -265,5 +266,5 @@ func tempFileError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return errcode.VerifyTempFile.Errorf("cannot use a temporary file: %w; fix: set TMPDIR to a writable directory with free space", err)
+	return errcode.VerifyTempFile.Errorf("cannot use a temporary file: %w", err)
 }

@@ -151,7 +151,7 @@ func (x *Executor) probe(ctx context.Context, saved *state.Saved, facts *recover
 			continue
 		}
 		reachable, err := x.Source.CheckPosition(ctx, s.Record.Cursor.Position)
-		switch _, permanent := errors.AsType[*connector.StopError](err); {
+		switch permanent := connector.IsStop(err); {
 		case !reachable:
 			return false, unsure
 		case permanent:

@@ -125,9 +125,10 @@ func Select(stops []Stop, request admin.RecoverRequest) ([]Stop, error) {
 	}
 	switch {
 	case len(selected) == 0 && len(offered) > 0:
-		return nil, errcode.ControlChoiceInvalid.Errorf("%w: %q does not apply here; fix: choose one of: %s", admin.ErrOrder, request.Choice, strings.Join(offered, ", "))
+		return nil, errcode.ControlChoiceInvalid.Errorf("%w: %q does not apply here", admin.ErrOrder, request.Choice).
+			WithFixf("choose one of: %s", strings.Join(offered, ", "))
 	case len(selected) < len(request.Stops):
-		return nil, errcode.ControlChoiceInvalid.Errorf("%w: the failures have changed; fix: review them again with: binlogmq recover", admin.ErrConflict)
+		return nil, errcode.ControlChoiceInvalid.Errorf("%w: the failures have changed", admin.ErrConflict).WithFix("review them again with: binlogmq recover")
 	}
 	return selected, nil
 }
@@ -154,9 +155,11 @@ func (x *Executor) planChoice(ctx context.Context, editor recovery.Editor, surve
 	choice := (&Stop{Choices: editor.Choices(f, request.Sink)}).Choice(request.Choice)
 	switch {
 	case choice == nil:
-		return none, errcode.ControlChoiceInvalid.Errorf("%w: %q no longer applies; fix: review the choices again with: binlogmq recover", admin.ErrConflict, request.Choice)
+		return none, errcode.ControlChoiceInvalid.Errorf("%w: %q no longer applies", admin.ErrConflict, request.Choice).
+			WithFix("review the choices again with: binlogmq recover")
 	case (choice.Moves || choice.Skips) && (state.IsEmpty(*survey.Facts.End) || state.IsEmpty(*survey.Facts.Earliest)):
-		return none, errcode.SourceUnreachable.Errorf("%q needs the source of destination %s, which does not answer; fix: run binlogmq check", request.Choice, x.Config.Name)
+		return none, errcode.SourceUnreachable.Errorf("%q needs the source of destination %s, which does not answer", request.Choice, x.Config.Name).
+			WithFix("run binlogmq check")
 	case choice.Name == recovery.Continue:
 		if err := x.acceptLocalChanges(ctx, slices.Concat(choice.Write.Cursors, choice.Write.Rewinds)); err != nil {
 			return none, err

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -19,7 +18,7 @@ func movesCursors(w *recovery.Write) bool {
 // forgetRuleDigest makes the next reader scan its backlog for renames.
 func (x *Executor) forgetRuleDigest(ctx context.Context) error {
 	err := x.History.Load(ctx)
-	if _, corrupt := errors.AsType[*connector.StopError](err); corrupt {
+	if connector.IsStop(err) {
 		return nil // no reader starts with it
 	}
 	if err != nil || !x.History.SetTraced("", event.Position{}) {

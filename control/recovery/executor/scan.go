@@ -197,7 +197,7 @@ func (x *Executor) measure(ctx context.Context, k factory.SourceState, before []
 	k.Skips = append(slices.Clone(k.Skips), recovery.NewSkip(*t, ordinals))
 	second, err := x.find(ctx, k, from.Position, t)
 	if _, same := recovery.Reached(second.Start, first.Start); err == nil && (second.Ordinals == 0 || !same) {
-		err = errcode.CLINotFound.Errorf("an error stops reading before transaction %s: %w; fix: skip the transaction that this error names", t, first.err)
+		err = errcode.CLINotFound.Errorf("an error stops reading before transaction %s: %w", t, first.err).WithFix("skip the transaction that this error names")
 	}
 	return recovery.Extent{Start: first.Start, Ordinals: ordinals, Partly: ordinals > 1}, err
 }
@@ -248,7 +248,8 @@ func (x *Executor) find(ctx context.Context, k factory.SourceState, from event.P
 		return nil
 	})
 	if s.Start = at.Position; errors.Is(s.err, errEndReached) {
-		return s, errcode.CLINotFound.Errorf("transaction %s is not in the binlog after the oldest cursor of destination %s; fix: check the GTID or position", t, x.Config.Name)
+		return s, errcode.CLINotFound.Errorf("transaction %s is not in the binlog after the oldest cursor of destination %s", t, x.Config.Name).
+			WithFix("check the GTID or position")
 	}
 	return s, ctx.Err() // a read error is expected: it is the reason for the skip
 }

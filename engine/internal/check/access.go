@@ -38,7 +38,7 @@ func Access(ctx context.Context, cfg *config.Config, d *config.Destination) map[
 	problems := map[cluster.Problem]string{}
 	for _, f := range c.findings {
 		if f.Severity == SeverityError {
-			problems[cluster.Problem{Sink: f.Section, Code: f.Code}] = errcode.Code(f.Code).Prefix(f.Message)
+			problems[cluster.Problem{Sink: f.Section, Code: f.Code}] = f.Summary()
 		}
 	}
 	return problems
@@ -47,7 +47,7 @@ func Access(ctx context.Context, cfg *config.Config, d *config.Destination) map[
 func (c *checker) sourceAccess(ctx context.Context, source *connector.Connector) {
 	ctx, cancel := silence.Limit(ctx, accessSilence)
 	defer cancel()
-	c.addFromSource(source.Check(ctx))
+	c.add(source.Check(ctx)...)
 }
 
 func (c *checker) sinkAccess(ctx context.Context, d *config.Destination, s *config.Sink, source *connector.Connector) {

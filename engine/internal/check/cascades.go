@@ -19,7 +19,6 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -48,7 +47,7 @@ func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encod
 	}
 	p := &cascadePlan{sink: s, layouts: map[foreignkey.Table]*encode.Layout{}}
 	if err := p.load(ctx, previewer, source, tables); err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "cannot estimate the cost of repairing cascades: " + errcode.Line(err)})
+		c.warnOf("cannot estimate the cost of repairing cascades", err)
 		return
 	}
 	if len(p.layouts) == 0 {
@@ -69,9 +68,8 @@ func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encod
 	c.add(disk)
 	unserved := p.unserved()
 	for _, reason := range slices.Sorted(maps.Keys(unserved)) {
-		c.add(Finding{Severity: SeverityWarning,
-			Message: fmt.Sprintf("cascades need full comparisons, because %s: foreign keys %s", reason, listNames(unserved[reason])),
-			Fix:     "publish these columns and the tables in between unchanged, or allow for the cascades in auto_repair.max_deletes; see docs/reference/repair.md"})
+		c.warn(fmt.Sprintf("cascades need full comparisons, because %s: foreign keys %s", reason, listNames(unserved[reason])),
+			"publish these columns and the tables in between unchanged, or allow for the cascades in auto_repair.max_deletes; see docs/reference/repair.md")
 	}
 }
 

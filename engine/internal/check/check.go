@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
@@ -39,7 +40,7 @@ type Options struct {
 func All(ctx context.Context, cfg *config.Config, opts Options) []Finding {
 	c := &checker{section: "configuration", stamp: opts.Revision, estimateLoad: opts.EstimateLoad}
 	for _, refusal := range cfg.Refusals() { // unlike failed, this keeps the lines of a fix apart
-		c.add(Finding{Severity: SeverityError, Message: refusal.Error()})
+		c.add(finding.FromError(SeverityError, "", refusal))
 	}
 	if len(cfg.Refusals()) == 0 { // with refusals, it was loaded and is resolved
 		var err error
@@ -100,19 +101,23 @@ type checker struct {
 	pulsarNeeds []pulsarsetup.Namespace
 }
 
-// add records a finding. It moves a code or a fix from the message to its own
-// field, and drops an error that an earlier step of the section has found.
-func (c *checker) add(f Finding) {
-	f.Section, f.Severity = c.section, cmp.Or(f.Severity, SeverityInfo)
-	if code := errcode.Parse(f.Message).Code; code != "" {
-		f.Code, f.Message = string(code), strings.TrimPrefix(f.Message, code.Tag()+" ")
+// add records findings. It drops an error that an earlier step of the section has found.
+func (c *checker) add(found ...Finding) {
+	for _, f := range found {
+		f.Section, f.Severity = c.section, cmp.Or(f.Severity, SeverityInfo)
+		if f.Severity != SeverityError || !slices.Contains(c.findings, f) {
+			c.findings = append(c.findings, f)
+		}
 	}
-	if f.Fix == "" {
-		f.Message, f.Fix = errcode.Split(f.Message)
-	}
-	if f.Severity != SeverityError || !slices.Contains(c.findings, f) {
-		c.findings = append(c.findings, f)
-	}
+}
+
+func (c *checker) warn(problem, fix string) {
+	c.add(Finding{Severity: SeverityWarning, Message: problem, Fix: fix})
+}
+
+// warnOf records an error that does not prevent a run, after what it means.
+func (c *checker) warnOf(meaning string, err error) {
+	c.add(finding.FromError(SeverityWarning, "", fmt.Errorf("%s: %w", meaning, errcode.Quote(err))))
 }
 
 func (c *checker) infof(format string, args ...any) {
@@ -122,7 +127,7 @@ func (c *checker) infof(format string, args ...any) {
 // failed records err, if any, and reports whether there was one.
 func (c *checker) failed(err error) bool {
 	if err != nil {
-		c.add(Finding{Severity: SeverityError, Message: errcode.Text(err)})
+		c.add(finding.FromError(SeverityError, "", errcode.Flatten(err)))
 	}
 	return err != nil
 }
@@ -145,19 +150,6 @@ func (c *checker) failedEach(err error) {
 
 func (c *checker) sectionFailed() bool {
 	return slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Section == c.section && f.Severity == SeverityError })
-}
-
-func (c *checker) addFromSource(found []connector.Finding) {
-	for _, f := range found {
-		c.add(Finding{Severity: severity(f.Severity.String()), Message: f.What, Location: f.Address, Fix: f.Remedy, Brief: f.Brief})
-	}
-}
-
-func severity(name string) Severity {
-	if s := Severity(name); s == SeverityError || s == SeverityWarning {
-		return s
-	}
-	return SeverityInfo
 }
 
 func (c *checker) destination(ctx context.Context, d *config.Destination) {
@@ -183,7 +175,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	var tables []connector.CapturedTable
 	whole := c.update == nil || c.update.Whole
 	if whole {
-		c.step(ctx, "the source", func(ctx context.Context) { c.addFromSource(source.Check(ctx)) })
+		c.step(ctx, "the source", func(ctx context.Context) { c.add(source.Check(ctx)...) })
 	}
 	// The errors of the next steps ask for a line in the file, so they do not end the search for others.
 	usable := !c.sectionFailed()
@@ -216,7 +208,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 		}
 	}
 	if filter, err := tablefilter.New(d.Snapshot.Tables); whole && d.Snapshots() && !c.failed(err) {
-		c.step(ctx, "snapshots", func(ctx context.Context) { c.addFromSource(source.CheckSnapshots(ctx, filter)) })
+		c.step(ctx, "snapshots", func(ctx context.Context) { c.add(source.CheckSnapshots(ctx, filter)...) })
 	}
 	if c.estimateLoad && !c.sectionFailed() {
 		c.step(ctx, "the expected load", func(ctx context.Context) { c.load(ctx, d, source, tables) })
@@ -285,15 +277,15 @@ func (c *checker) memory(root string) {
 		d := &c.cfg.Destinations[i]
 		c.infof("destination %s accepts binlog events of up to %d MiB and reserves %d times as much", d.Name, d.Source.MaxEvent>>20, d.RowFactor())
 		if int64(d.Source.MaxEvent) < binlog.LargeEvent {
-			c.add(Finding{Severity: SeverityWarning, Fix: "raise source.max_event, or memory if it is set",
-				Message: fmt.Sprintf("a row or compressed transaction larger than %d MiB stops destination %s", d.Source.MaxEvent>>20, d.Name)})
+			c.warn(fmt.Sprintf("a row or compressed transaction larger than %d MiB stops destination %s", d.Source.MaxEvent>>20, d.Name),
+				"raise source.max_event, or memory if it is set")
 		}
 	}
 	switch have, limitedBy, err := memlimit.Available(root); {
 	case err != nil:
-		c.add(Finding{Severity: SeverityWarning, Message: "available memory is unknown: " + err.Error()})
+		c.warnOf("available memory is unknown", err)
 	case bound.Total() > have:
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("%s has only %d MiB", limitedBy, have>>20),
-			Fix: fmt.Sprintf("set memory: %dMiB, which lowers the largest accepted row; or lower source.max_event, ring.bytes or window", have*3/4>>20)})
+		c.warn(fmt.Sprintf("%s has only %d MiB", limitedBy, have>>20),
+			fmt.Sprintf("set memory: %dMiB, which lowers the largest accepted row; or lower source.max_event, ring.bytes or window", have*3/4>>20))
 	}
 }

@@ -17,13 +17,14 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/file"
 	"github.com/binlogmq/binlogmq/test/testenv/leak"
 )
 
 func TestCheckPositions(t *testing.T) {
-	stop := &connector.StopError{What: "the source has purged it", Remedy: "set a new one"}
+	stop := &connector.StopError{Problem: "the source has purged it", Fix: "set a new one"}
 	purged := errors.Join(stop, event.ErrPurged)
 	for name, c := range map[string]struct {
 		more             string
@@ -188,7 +189,7 @@ func TestCheckComparesMemory(t *testing.T) {
 	}
 }
 
-func count(findings []Finding, s Severity) (n int) {
+func count(findings []Finding, s finding.Severity) (n int) {
 	for _, f := range findings {
 		if f.Severity == s {
 			n++

@@ -20,7 +20,6 @@ func (c *checker) otherCluster(ctx context.Context, saved *bridge.State, p *fact
 	if p.Config.AutoRepair != nil {
 		fill = "auto_repair publishes the rows again"
 	}
-	c.add(Finding{Severity: SeverityWarning, Message: "the sink moves " + move + ", whose topics lack its earlier messages",
-		Fix: "check the broker addresses; if the move is intended, " + fill})
+	c.warn("the sink moves "+move+", whose topics lack its earlier messages", "check the broker addresses; if the move is intended, "+fill)
 	return true
 }

@@ -81,23 +81,23 @@ func (c *checker) compaction(ctx context.Context, s *config.Sink, out sink.Sink,
 		}
 	}
 	for _, f := range broker.CheckCompaction(ctx, uses.contents) {
-		if uses.keyless[path.Base(strings.TrimPrefix(f.Where, "topic "))] {
+		if uses.keyless[path.Base(strings.TrimPrefix(f.Location, "topic "))] {
 			f = adviseKey(f, s.Mirror && s.Kafka != nil)
 		}
-		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy, Brief: f.Brief})
+		c.add(f)
 	}
 }
 
 // adviseKey adapts a finding to a table without a key, which may be in the middle of a migration.
-func adviseKey(f sink.Finding, kafkaMirror bool) sink.Finding {
+func adviseKey(f Finding, kafkaMirror bool) Finding {
 	const addKey = "give the table a primary key"
-	if kafkaMirror && f.Severity == sink.SeverityWarning { // the check of auto_repair names the table too
+	if kafkaMirror && f.Severity == SeverityWarning { // the check of auto_repair names the table too
 		f.Brief = "topics of tables without a key are not compacted"
 	}
 	if kafkaMirror {
-		f.Severity, f.Remedy = sink.SeverityWarning, addKey
+		f.Severity, f.Fix = SeverityWarning, addKey
 	} else {
-		f.Remedy = addKey + "; or, if it stays without one: " + f.Remedy
+		f.Fix = addKey + "; or, if it stays without one: " + f.Fix
 	}
 	return f
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // withoutHeldBack reports the tables that a sink holds back, and returns the others.
@@ -27,7 +26,7 @@ func (c *checker) withoutHeldBack(ctx context.Context, d *state.Destination, s *
 		held = append(held, admin.Drift{Table: t.Schema + "." + t.Table, Detail: hold.Reason, Fix: hold.Fix, Original: hold.Original})
 	}
 	for _, h := range admin.GroupHeldBack(held) {
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("table %s is held back, because %s", h.Table, h.Detail), Fix: h.Fix})
+		c.warn(fmt.Sprintf("table %s is held back, because %s", h.Table, h.Detail), h.Fix)
 	}
 	if d.History != nil && !c.stateUnknown {
 		c.failedEach(d.CheckPublishedCopies(ctx, c.cfg, s, func() ([]connector.TableName, error) { return names, nil }))
@@ -43,7 +42,7 @@ func (c *checker) publishedLookalikes(ctx context.Context, d *state.Destination,
 	}
 	history := factory.FirstHistory(d.Config)
 	if err := source.FindCopies(ctx, history); err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "failed to search for copies of excluded and filtered tables: " + errcode.Line(err)})
+		c.warnOf("failed to search for copies of excluded and filtered tables", err)
 		return
 	}
 	now, first := factory.NewSelection(d.Config, s, d.History), factory.NewSelection(d.Config, s, history)
@@ -58,6 +57,6 @@ func (c *checker) publishedLookalikes(ctx context.Context, d *state.Destination,
 		}
 	}
 	for _, h := range admin.GroupHeldBack(found) {
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("table %s stays published, but a first start would find that %s", h.Table, h.Detail), Fix: h.Fix})
+		c.warn(fmt.Sprintf("table %s stays published, but a first start would find that %s", h.Table, h.Detail), h.Fix)
 	}
 }

@@ -20,7 +20,7 @@ func (c *checker) sharedFiles() {
 				continue
 			}
 			if other, taken := users[path]; taken {
-				c.failed(errcode.FileInUse.Errorf("sinks %s and %s/%s write to %s; fix: give each sink its own file", other, d.Name, s.Name, path))
+				c.failed(errcode.FileInUse.Errorf("sinks %s and %s/%s write to %s", other, d.Name, s.Name, path))
 			}
 			users[path] = d.Name + "/" + s.Name
 		}

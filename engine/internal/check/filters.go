@@ -40,8 +40,7 @@ func (c *checker) explainFilters(s *config.Sink) {
 func (c *checker) unknownFilterColumns(found map[string]bool) {
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		if !found[name] {
-			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("no table has column %q, so the filter with if_exists hides nothing", name),
-				Fix: "correct the name, unless the column will be added later"})
+			c.warn(fmt.Sprintf("no table has column %q, so the filter with if_exists hides nothing", name), "correct the name, unless the column will be added later")
 		}
 	}
 }
@@ -52,8 +51,8 @@ func (c *checker) commitMark(d *config.Destination, s *config.Sink, tables []con
 		return
 	}
 	warn := func(key, fix string) {
-		c.add(Finding{Severity: SeverityWarning, Message: key + ` can drop a transaction's last row, so that none of its messages has "commit": true`,
-			Fix: "if consumers wait for commit, " + fix + "; otherwise ignore this, or set maxwell.output_commit_info: false"})
+		c.warn(key+` can drop a transaction's last row, so that none of its messages has "commit": true`,
+			"if consumers wait for commit, "+fix+"; otherwise ignore this, or set maxwell.output_commit_info: false")
 	}
 	if narrowsTables(d, s, tables) {
 		warn("the sink's tables", "select the tables in the destination's tables instead, if necessary in a destination of its own")

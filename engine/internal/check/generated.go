@@ -73,5 +73,5 @@ func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewe
 	} else if factory.Fills(s) {
 		effect += ", and their tables cannot converge"
 	}
-	c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("%s, so %s: %s", generated.Cause, effect, listNames(names)), Fix: generated.Fix})
+	c.warn(fmt.Sprintf("%s, so %s: %s", generated.Cause, effect, listNames(names)), generated.Fix)
 }

@@ -30,7 +30,7 @@ func (c *checker) identity(ctx context.Context, d *state.Destination, p *factory
 	case code == errcode.SinkStateLost, code == errcode.SinkNameTaken, code == errcode.SinkIdentityConflict:
 		c.failed(factory.ExplainLostState(c.cfg, err))
 	case errors.Is(err, sink.ErrMarkerUnavailable):
-		c.add(Finding{Severity: SeverityWarning, Message: "lost state will go unnoticed: " + errcode.Text(err)})
+		c.warnOf("lost state will go unnoticed", errcode.Flatten(err))
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -26,7 +25,7 @@ func (c *checker) unusedPartitions(ctx context.Context, s *config.Sink, saved *b
 	}
 	unused, _ := bridge.NewPartitionPolicy(s).Unused(ctx, broker, saved) // the broker check reports an error
 	if problem, fix := unused.Describe(); problem != "" {
-		c.add(Finding{Severity: SeverityWarning, Message: problem, Fix: fix})
+		c.warn(problem, fix)
 	}
 }
 
@@ -54,7 +53,7 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, p *factor
 	}
 	before, after, err := factory.ComparablePreviewers(c.cfg, d.Config, s, saved, recipe)
 	if err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "cannot tell whether the changed settings move keys: " + errcode.Line(err)})
+		c.warnOf("cannot tell whether the changed settings move keys", err)
 		return nil
 	}
 	published, moved := factory.MatchTables(recipe.Tables), map[string][]string{}
@@ -85,12 +84,11 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, p *factor
 				fix = "before you move the consumers, publish the rows that the mirror will not: " + state.SnapshotCommand(c.cfg.Path(), d.Config.Name, s.Name, state.Patterns(unfilled))
 			}
 			all = append(all, names...)
-			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(what, listNames(names)), Fix: fix})
+			c.warn(fmt.Sprintf(what, listNames(names)), fix)
 		}
 	}
 	if len(moved) == 0 && recipe.Compatibility != p.Bridge.Recipe().Compatibility {
-		c.add(Finding{Severity: SeverityWarning, Fix: movedKeysFix[movesKeys],
-			Message: "changing compatibility changes the bytes and partitions of keys with emoji, control characters or empty strings"})
+		c.warn("changing compatibility changes the bytes and partitions of keys with emoji, control characters or empty strings", movedKeysFix[movesKeys])
 	}
 	return all
 }
@@ -143,11 +141,8 @@ func (c *checker) isoKeys(ctx context.Context, formats timeformat.Set, previewer
 	}
 	for _, column := range layout.Value.Columns {
 		if column.InKey && formats.Loses(&column) {
-			c.add(Finding{
-				Severity: SeverityWarning,
-				Message:  fmt.Sprintf("table %s.%s: key column %s gets ISO 8601 text, because debezium.time_formats would lose part of it", t.Schema, t.Name, column.Name),
-				Fix:      timeformat.KeyFix,
-			})
+			c.warn(fmt.Sprintf("table %s.%s: key column %s gets ISO 8601 text, because debezium.time_formats would lose part of it", t.Schema, t.Name, column.Name),
+				timeformat.KeyFix)
 		}
 	}
 }

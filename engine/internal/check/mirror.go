@@ -96,8 +96,8 @@ func (c *checker) estimateFill(ctx context.Context, saved *state.Destination, s 
 	estimates := source.EstimateRows(ctx, withoutTopic)
 	withoutTopic = slices.DeleteFunc(withoutTopic, func(t connector.TableName) bool { return estimates[t] == 0 })
 	if patterns := state.Patterns(append(left, withoutTopic...)); len(patterns) > 0 {
-		c.add(Finding{Severity: SeverityWarning, Message: keyless.Warning + ": " + listNames(patterns),
-			Fix: "if consumers lack them, run this after the change: " + state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, patterns)})
+		c.warn(keyless.Warning+": "+listNames(patterns),
+			"if consumers lack them, run this after the change: "+state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, patterns))
 	}
 }
 

@@ -27,6 +27,6 @@ func (c *checker) outboxSnapshot(ctx context.Context, d *state.Destination, s *c
 		existing = append(existing, tablefilter.Literal(t.Schema, t.Table))
 	}
 	if names, filter := state.SnapshotOutboxes(d.Config, s.Name, existing, d.Config.Snapshot.Tables); names != "" {
-		c.add(Finding{Severity: SeverityWarning, Message: state.SnapshotWarning + ": " + names, Fix: "to prevent that, give the sink " + filter})
+		c.warn(state.SnapshotWarning+": "+names, "to prevent that, give the sink "+filter)
 	}
 }

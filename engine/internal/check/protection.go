@@ -33,9 +33,8 @@ func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
 	if s.Mirror && s.AutoRepair != nil && s.AutoRepair.AfterAlter {
 		fix = "the mirror publishes the rows again; only if a table does not become equal, " + fix
 	}
-	c.add(Finding{Severity: SeverityWarning,
-		Message: fmt.Sprintf("published messages of %s keep the clear values that the new column rules hide, until compaction or retention removes them", listNames(tables)),
-		Fix:     fix})
+	c.warn(fmt.Sprintf("published messages of %s keep the clear values that the new column rules hide, until compaction or retention removes them", listNames(tables)),
+		fix)
 }
 
 // columnRules returns the rules of a sink and of its destination.

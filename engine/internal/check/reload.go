@@ -61,11 +61,11 @@ func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bo
 }
 
 func findingText(f Finding) string {
-	text := f.Section + ": " + errcode.Code(f.Code).Prefix(f.Message)
+	text := f.Section + ": " + f.Summary()
 	if !strings.Contains(text, f.Location) {
 		text += " [" + f.Location + "]"
 	}
-	return strings.TrimSuffix(text+"; fix: "+f.Fix, "; fix: ")
+	return errcode.Join(text, f.Fix)
 }
 
 func reloadWarning(f Finding, lasting bool) Warning {

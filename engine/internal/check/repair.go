@@ -74,7 +74,7 @@ func (c *checker) erasure(ctx context.Context, s *config.Sink, out sink.Sink) {
 		c.unchecked(SeverityWarning, "whether deleted rows leave the topics in time", err)
 	}
 	for _, late := range factory.LateErasures(s, topics) {
-		c.add(Finding{Severity: SeverityWarning, Message: late.Message, Fix: strings.Join(late.Fixes, "\n")})
+		c.warn(late.Message, strings.Join(late.Fixes, "\n"))
 	}
 }
 
@@ -118,7 +118,7 @@ func (c *checker) readPermission(ctx context.Context, out sink.Sink, topics []st
 }
 
 func (c *checker) warnRepair(what, fix string) {
-	c.add(Finding{Severity: SeverityWarning, Message: "auto_repair " + what, Fix: fix})
+	c.warn("auto_repair "+what, fix)
 }
 
 // retention warns about topics that may lose a key's last message, and returns those

@@ -43,10 +43,10 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 			if i == 0 {
 				to, err = previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
 			} else if to.Topic, err = topicOf(t.Schema, t.Table); err != nil {
-				err = errcode.SinkTopicInvalid.Errorf("%w; fix: change the topic template, or exclude the table in the sink's tables", err)
+				err = errcode.SinkTopicInvalid.Errorf("%w", err).WithFix("change the topic template, or exclude the table in the sink's tables")
 			}
 			if err == nil && slices.Contains(metadata, to.Topic) {
-				err = errcode.SinkTopicInvalid.Errorf("%s is also the heartbeat or transaction topic; fix: change heartbeat.topic or transactions.topic", to.Topic)
+				err = errcode.SinkTopicInvalid.Errorf("%s is also the heartbeat or transaction topic", to.Topic).WithFix("change heartbeat.topic or transactions.topic")
 			}
 			if err != nil {
 				c.tableFailed(t.TableName, err)

@@ -21,8 +21,8 @@ func (c *checker) rowImage(ctx context.Context, s *config.Sink, source *connecto
 	case factory.NeedsWholeRows(s):
 		c.failed(factory.CheckRowImage(image, fix))
 	case image == "MINIMAL": // NOBLOB omits only values that have a placeholder
-		c.add(Finding{Severity: SeverityWarning, Fix: fix,
-			Message: "binlog_row_image is MINIMAL, so the sink will stop at the first write that leaves out a number or a date: codec " + s.Codec + " needs those columns"})
+		c.warn("binlog_row_image is MINIMAL, so the sink will stop at the first write that leaves out a number or a date: codec "+s.Codec+" needs those columns",
+			fix)
 	}
 }
 

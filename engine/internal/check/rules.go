@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/sink"
@@ -125,13 +126,13 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 			optional[column.Name] = optional[column.Name] || column.Lost == nil
 		}
 		for _, w := range previewer.FilterWarnings(e.Table) {
-			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("table %s.%s: %s", t.Schema, t.Table, w.Problem), Fix: w.Fix})
+			c.warn(fmt.Sprintf("table %s.%s: %s", t.Schema, t.Table, w.Problem), w.Fix)
 		}
 		if s.Mirror && len(s.Partitioning) > 0 {
 			layout, _ := previewer.MessageLayout(ctx, e.Table) // Preview reports the error
 			if layout.KeysMove() && !layout.Outbox {
-				c.add(Finding{Severity: SeverityWarning, Fix: "partition by key columns, unless that column never changes",
-					Message: fmt.Sprintf("table %s.%s is partitioned by a column outside its key; if that changes, a consumer can lose the row although the topic is equal", t.Schema, t.Table)})
+				c.warn(fmt.Sprintf("table %s.%s is partitioned by a column outside its key; if that changes, a consumer can lose the row although the topic is equal", t.Schema, t.Table),
+					"partition by key columns, unless that column never changes")
 			}
 		}
 		if len(timeFormats) > 0 {
@@ -169,7 +170,7 @@ func (c *checker) caseMisses(d *config.Destination, misses []factory.CaseMiss) {
 		if m.Line > 0 {
 			message = fmt.Sprintf("line %d: %s", m.Line, message)
 		}
-		c.add(Finding{Severity: SeverityWarning, Message: message, Fix: factory.CaseMissHint})
+		c.warn(message, factory.CaseMissHint)
 	}
 }
 
@@ -177,7 +178,7 @@ func (c *checker) caseMisses(d *config.Destination, misses []factory.CaseMiss) {
 func (c *checker) traceLineage(ctx context.Context, d *config.Destination, source *connector.Connector) {
 	cursor, _ := state.CurrentPosition(ctx, c.store, d.Name) // savedState reports the error
 	if err := source.TraceLineage(ctx, cursor); err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "failed to search the unread binlog for renames, so inherited rules may be missing: " + errcode.Line(err)})
+		c.warnOf("failed to search the unread binlog for renames, so inherited rules may be missing", err)
 	}
 }
 
@@ -187,11 +188,11 @@ func (c *checker) exposures(ctx context.Context, d *config.Destination, source *
 	found, err := factory.NewExposureSearch(c.cfg, d).Run(ctx, source, nil)
 	for _, x := range found {
 		if x.Unmatched == "" { // unusedRules reports the others
-			c.add(Finding{Severity: SeverityWarning, Message: x.Problem(), Fix: x.Fix})
+			c.warn(x.Problem(), x.Fix)
 		}
 	}
 	if err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "failed to search for unprotected copies of protected columns: " + errcode.Line(err)})
+		c.warnOf("failed to search for unprotected copies of protected columns", err)
 	}
 }
 
@@ -215,7 +216,7 @@ func (c *checker) eachDefinition(ctx context.Context, source *connector.Connecto
 		if err == nil || errcode.Of(err) == errcode.SourceColumnRule {
 			visit(t, e, err)
 		} else {
-			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(uncheckedPrefix+"the rules for table %s.%s: %s", t.Schema, t.Table, errcode.Line(err))})
+			c.warnOf(uncheckedPrefix+"the rules for table "+t.Schema+"."+t.Table, err)
 		}
 		return nil
 	})
@@ -228,12 +229,12 @@ func (c *checker) eachDefinition(ctx context.Context, source *connector.Connecto
 func (c *checker) tableFailed(t connector.TableName, err error) {
 	code, fix := errcode.Of(err), ""
 	if stop, ok := errors.AsType[*encode.StopError](err); ok {
-		err, fix = stop.Err, stop.Remedy
+		err, fix = stop.Err, stop.Fix
 	}
 	if code == errcode.SinkTopicInvalid {
 		err = fmt.Errorf("no valid topic: %w", err)
 	}
-	c.add(Finding{Severity: SeverityError, Message: code.Prefix(fmt.Sprintf("table %s.%s: %v", t.Schema, t.Table, err)), Fix: fix})
+	c.add(finding.FromError(SeverityError, "", code.Errorf("table %s.%s: %w", t.Schema, t.Table, err).WithFix(fix)))
 }
 
 // partitionCounts returns the counts of those topics that exist. The broker
@@ -286,8 +287,8 @@ func (c *checker) sharedTopic(destination string, s *config.Sink, t TableRoute, 
 		use.broker = s.Pulsar.URL
 		reported := func(f Finding) bool { return f.Code == string(errcode.EngineTopicShared) }
 		if other := c.firstUser(use, name); other != "" && !slices.ContainsFunc(c.findings, reported) {
-			c.failed(errcode.EngineTopicShared.Errorf("sinks %s and %s both publish to Pulsar topic %s, which allows one exclusive producer; "+
-				"fix: add {destination} to the topic, and subscribe with a topic pattern", other, name, t.Topic))
+			c.failed(errcode.EngineTopicShared.Errorf("sinks %s and %s both publish to Pulsar topic %s, which allows one exclusive producer", other, name, t.Topic).
+				WithFix("add {destination} to the topic, and subscribe with a topic pattern"))
 		}
 	}
 	declined := s.UniqueKeys != nil && !*s.UniqueKeys

@@ -99,7 +99,7 @@ func (c *checker) safeguards(ctx context.Context, d *config.Destination, s *conf
 	for i, stop := range stops {
 		if len(suspects[i]) > 0 {
 			message := fmt.Sprintf("from its next start, the sink stops at %s; that is possible in: %s", stop.rows, strings.Join(suspects[i], ", "))
-			c.add(Finding{Severity: SeverityWarning, Message: message, Fix: stop.fix})
+			c.warn(message, stop.fix)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -122,7 +123,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	c.step(ctx, "missing rows", func(ctx context.Context) { c.estimateFill(ctx, d, s, source, p.Sink, fill) })
 	c.step(ctx, "that the sink closes", func(ctx context.Context) {
 		if err := p.Sink.Close(ctx); err != nil {
-			c.add(Finding{Severity: SeverityWarning, Message: errcode.Text(err)})
+			c.add(finding.FromError(SeverityWarning, "", errcode.Flatten(err)))
 		}
 	})
 	return p
@@ -133,9 +134,7 @@ func (c *checker) broker(ctx context.Context, out sink.Sink, topics []string) {
 	if len(found) == 0 {
 		c.infof("reachable, no problems found")
 	}
-	for _, f := range found {
-		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy, Brief: f.Brief})
-	}
+	c.add(found...)
 }
 
 // sinkTables warns about patterns that match nothing.
@@ -156,7 +155,7 @@ func (c *checker) sinkTables(ctx context.Context, d *state.Destination, s *confi
 		if slices.Contains(views, pattern) {
 			problem, fix = "matches a view, but no captured table", connector.ViewHint
 		}
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("tables or key_columns: %s %s", pattern, problem), Fix: fix})
+		c.warn(fmt.Sprintf("tables or key_columns: %s %s", pattern, problem), fix)
 	}
 }
 
@@ -171,8 +170,8 @@ func (c *checker) sharedPulsarTopics() {
 			}
 			name, topic := d.Name+"/"+s.Name, [2]string{s.Pulsar.URL, factory.TopicTemplates(&s, d.Name)[0]}
 			if other, ok := seen[topic]; ok {
-				c.failed(errcode.EngineTopicShared.Errorf("sinks %s and %s may publish to the same Pulsar topic, which allows one exclusive producer; "+
-					"fix: add {destination} or a distinct literal to one topic template", other, name))
+				c.failed(errcode.EngineTopicShared.Errorf("sinks %s and %s may publish to the same Pulsar topic, which allows one exclusive producer", other, name).
+					WithFix("add {destination} or a distinct literal to one topic template"))
 			}
 			seen[topic] = name
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -35,7 +36,7 @@ func (c *checker) openState(ctx context.Context) {
 	}
 	unsafe, err := factory.CheckStateDatabase(ctx, c.cfg, store)
 	for _, setting := range unsafe {
-		c.add(Finding{Severity: SeverityWarning, Message: setting + ", so a crash of the state database can lose saved state", Fix: "set it to 1"})
+		c.warn(setting+", so a crash of the state database can lose saved state", "set it to 1")
 	}
 	var ids []meta.Identity
 	if err == nil {
@@ -56,7 +57,7 @@ func (c *checker) stateEncryption(ctx context.Context) {
 	switch {
 	case c.failed(err), summary == "":
 	case fix != "":
-		c.add(Finding{Severity: SeverityWarning, Message: "the connection is " + summary, Fix: fix})
+		c.warn("the connection is "+summary, fix)
 	default:
 		c.add(Finding{Severity: SeverityInfo, Message: "the connection is " + summary, Brief: summary})
 	}
@@ -70,17 +71,19 @@ func (c *checker) start(ctx context.Context, saved *state.Destination, source *c
 		return
 	}
 	at, reachable, err := source.CheckStart(ctx)
-	_, permanent := errors.AsType[*connector.StopError](err)
+	permanent := connector.IsStop(err)
 	switch {
 	case !reachable:
 	case err == nil, recovery.SkipsErrant(d, err):
 		c.infof("no cursor is saved; start: %s begins at %s", d.Start, state.PositionText(at))
 	case recovery.AnswersLoss(d, err):
-		c.add(Finding{Severity: SeverityWarning, Message: errcode.Text(err) + "\nor let the next run apply on_lost_position: " + d.OnLostPosition})
+		f := finding.FromError(SeverityWarning, "", errcode.Flatten(err))
+		f.Fix += "\nor let the next run apply on_lost_position: " + d.OnLostPosition
+		c.add(f)
 	case permanent:
 		c.failed(err)
 	default:
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("failed to verify start: %s: %v", d.Start, err)})
+		c.warnOf(fmt.Sprint("failed to verify start: ", d.Start), err)
 	}
 }
 
@@ -111,7 +114,7 @@ func (c *checker) savedState(ctx context.Context, d *state.Destination, source f
 		stop, stops := outcome.Step.(recovery.Stop)
 		if stops && lost[outcome.Client] == nil && !(outcome.Client == "" && recovery.PositionLost(stop.Err)) {
 			failure := recovery.NewFailure(outcome.Client, stop.Err, time.Time{})
-			f := Finding{Severity: SeverityError, Message: errcode.Text(errcode.Advise(stop.Err, x.Advice(ctx, failure, executor.Reachable)))}
+			f := finding.FromError(SeverityError, "", errcode.Flatten(errcode.Advise(stop.Err, x.Advice(ctx, failure, executor.Reachable))))
 			preceded := failure.Code == errcode.StatePredecessor || failure.Code == errcode.SinkStateLost
 			if c.update != nil && preceded {
 				f.Severity = SeverityWarning // recover can offer its choices only once the process has the destination
@@ -126,12 +129,12 @@ func (c *checker) savedState(ctx context.Context, d *state.Destination, source f
 func (c *checker) subscription(ctx context.Context, x *executor.Executor, s *state.Subscription, survey executor.Survey) {
 	d, settings := x.Destination, x.Settings()
 	if s.Role == state.Paused {
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("sink %s has been paused since %s", s.Name(), d.Pauses.Since(s.Name()).Format(time.RFC3339)),
-			Fix: errcode.Command("resume", c.cfg.Path(), "--destination", d.Config.Name, "--sink", s.Name())})
+		c.warn(fmt.Sprintf("sink %s has been paused since %s", s.Name(), d.Pauses.Since(s.Name()).Format(time.RFC3339)),
+			errcode.Command("resume", c.cfg.Path(), "--destination", d.Config.Name, "--sink", s.Name()))
 	}
 	if unused := s.Role == state.Removed || s.Role == state.Client && !settings.Clients; unused && s.Err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "an unused cursor cannot be read: " + errcode.Text(s.Err),
-			Fix: errcode.Command("cursor forget", c.cfg.Path(), "--destination", d.Config.Name, "--of", s.Name())})
+		c.warn("an unused cursor cannot be read: "+errcode.Text(s.Err),
+			errcode.Command("cursor forget", c.cfg.Path(), "--destination", d.Config.Name, "--of", s.Name()))
 	} else if !unused && s.HasPosition() && survey.Reachable {
 		err := cmp.Or(survey.Facts.Positions[s.ID.Client], survey.Unsure[s.ID.Client])
 		c.add(positionFinding(ctx, x, s, err))
@@ -146,12 +149,9 @@ func positionFinding(ctx context.Context, x *executor.Executor, s *state.Subscri
 	}
 	stop, ok := errors.AsType[*connector.StopError](err)
 	if !ok {
-		return Finding{Severity: SeverityWarning, Message: fmt.Sprintf("failed to verify that %s can resume at %s: %v", s.ID, at, err)}
+		return finding.FromError(SeverityWarning, "", fmt.Errorf("failed to verify that %s can resume at %s: %w", s.ID, at, err))
 	}
-	f := Finding{Severity: SeverityError, Code: stop.ErrorCode(), Message: fmt.Sprintf("%s: %s", s.ID, stop.What), Fix: stop.Remedy}
-	if stop.Err != nil {
-		f.Message += ": " + stop.Err.Error()
-	}
+	f := Finding{Severity: SeverityError, Code: stop.ErrorCode(), Message: fmt.Sprintf("%s: %s", s.ID, stop.Detail()), Fix: stop.Fix}
 	switch {
 	case recovery.SkipsErrant(d, err):
 		f.Severity = SeverityWarning
@@ -164,7 +164,7 @@ func positionFinding(ctx context.Context, x *executor.Executor, s *state.Subscri
 		f.Message += " (the cursor topic may hold a later position)"
 	default:
 		failure := recovery.NewFailure(s.ID.Client, err, time.Time{})
-		f.Fix = errcode.Parse(x.Advice(ctx, failure, executor.Reachable).Apply(failure.Error)).Hint()
+		f.Fix = errcode.Flatten(errcode.Advise(err, x.Advice(ctx, failure, executor.Reachable))).Hint()
 	}
 	return f
 }

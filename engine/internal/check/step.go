@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 )
 
@@ -29,9 +31,8 @@ func (c *checker) step(ctx context.Context, subject string, run func(context.Con
 
 // unchecked reports something that has neither passed nor failed. It is an error only if
 // the source keeps rules from being checked.
-func (c *checker) unchecked(severity Severity, subject string, err error) {
-	problem, fix := errcode.Split(errcode.Line(err))
-	f := Finding{Severity: severity, Message: uncheckedPrefix + subject + ": " + problem, Fix: fix}
+func (c *checker) unchecked(severity finding.Severity, subject string, err error) {
+	f := finding.FromError(severity, "", fmt.Errorf("%s%s: %w", uncheckedPrefix, subject, errcode.Quote(err)))
 	if errors.Is(err, context.DeadlineExceeded) {
 		f.Fix = "look for locks and load on the server, and try again"
 	}

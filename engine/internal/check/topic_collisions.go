@@ -63,7 +63,7 @@ func (c *checker) topicCollisions(ctx context.Context, destination string, s *co
 // reportCollision advises another name for a topic, so that kept can stay.
 func (c *checker) reportCollision(topic, kept sinkTopic) {
 	problem := fmt.Sprintf("topic %s of sink %s collides with %s, because Kafka treats . and _ as equal", topic.name, topic.sink, kept.name)
-	f := Finding{Severity: SeverityError, Message: errcode.KafkaTopicName.Prefix(problem)}
+	f := Finding{Severity: SeverityError, Code: string(errcode.KafkaTopicName), Message: problem}
 	if len(topic.tables) == 0 {
 		f.Fix = "choose another name for the one that does not exist yet"
 		c.add(f)

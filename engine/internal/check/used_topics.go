@@ -42,7 +42,7 @@ func (c *checker) overwrittenKeys(ctx context.Context, p *factory.Publisher, pre
 	states, _ := ownership.InspectTopics(ctx, factory.Ownership(p.Sink), topics) // readPermission reports an error
 	used := slices.DeleteFunc(topics, func(topic string) bool { return !states[topic].HasMessages() })
 	if len(used) > 0 {
-		c.add(Finding{Severity: SeverityWarning, Message: "topics of this new mirror already have messages, and it will overwrite those with the same keys: " + listNames(used),
-			Fix: "if another pipeline still writes them, give each its own topics, or use a route with unique_keys: true and a key_value for each"})
+		c.warn("topics of this new mirror already have messages, and it will overwrite those with the same keys: "+listNames(used),
+			"if another pipeline still writes them, give each its own topics, or use a route with unique_keys: true and a key_value for each")
 	}
 }

@@ -14,7 +14,7 @@ func (c *checker) omittedCopies(d *config.Destination, s *config.Sink, tables []
 	omits := factory.OmittedCopies(d, s)
 	for _, t := range tables {
 		if omits(t.TableName) {
-			c.add(Finding{Severity: SeverityWarning, Message: tablefilter.CopyWarning + ": " + t.Schema + "." + t.Table, Fix: tablefilter.CopyFix(t.Schema, t.Table)})
+			c.warn(tablefilter.CopyWarning+": "+t.Schema+"."+t.Table, tablefilter.CopyFix(t.Schema, t.Table))
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // assign stores a value of a row in an addressable target.
@@ -27,7 +29,7 @@ func store(target reflect.Value, value any) error {
 	source := reflect.ValueOf(value)
 	switch kind := target.Kind(); {
 	case value == nil && kind != reflect.Pointer && kind != reflect.Slice && kind != reflect.Map && kind != reflect.Interface:
-		return errors.New("the value is NULL; fix: use a pointer or sql.Null")
+		return errcode.New("the value is NULL").WithFix("use a pointer or sql.Null")
 	case value == nil:
 		target.SetZero()
 	case source.CanInt() && target.CanInt() && !target.OverflowInt(source.Int()):
@@ -67,7 +69,7 @@ func storeText(target reflect.Value, value any) error {
 	}
 	err := parse(target, text)
 	if number, ok := errors.AsType[*strconv.NumError](err); ok { // its message has the value, which may be private
-		return fmt.Errorf("%w for %s; fix: choose another type", number.Err, target.Type())
+		return errcode.Errorf("%w for %s", number.Err, target.Type()).WithFix("choose another type")
 	}
 	return err
 }

@@ -3,13 +3,14 @@ package govalue
 import (
 	"cmp"
 	"database/sql"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // field is a struct field that can take a column.
@@ -40,10 +41,10 @@ type match struct {
 func Scan(row map[string]any, dst any) error {
 	target := reflect.ValueOf(dst)
 	if target.Kind() != reflect.Pointer || target.Elem().Kind() != reflect.Struct {
-		return fmt.Errorf("cannot scan a row into %T; fix: pass a non-nil pointer to a struct", dst)
+		return errcode.Errorf("cannot scan a row into %T", dst).WithFix("pass a non-nil pointer to a struct")
 	}
 	if row == nil {
-		return errors.New("cannot scan a nil row; fix: use After for an insert, and Before for a delete")
+		return errcode.New("cannot scan a nil row").WithFix("use After for an insert, and Before for a delete")
 	}
 	target = target.Elem()
 	pool := matchersOf(target.Type())
@@ -51,7 +52,7 @@ func Scan(row map[string]any, dst any) error {
 	defer pool.Put(m)
 	if !m.load(row) {
 		if f := m.match(row); f != nil {
-			return fmt.Errorf("several columns match field %s of %T; fix: name one in a db tag", f.name, dst)
+			return errcode.Errorf("several columns match field %s of %T", f.name, dst).WithFix("name one in a db tag")
 		}
 	}
 	for i := range m.matches {
@@ -144,7 +145,7 @@ func (f *field) set(target reflect.Value, value any) error {
 	for _, i := range f.index[1:] {
 		if target.Kind() == reflect.Pointer && target.IsNil() {
 			if !target.CanSet() {
-				return fmt.Errorf("the embedded %s is nil and not exported; fix: allocate it first", target.Type())
+				return errcode.Errorf("the embedded %s is nil and not exported", target.Type()).WithFix("allocate it first")
 			}
 			target.Set(reflect.New(target.Type().Elem()))
 		}

@@ -90,7 +90,7 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 	current := w.Job.Config
 	cfg, err := factory.PreviousSink(current, recipe)
 	if err != nil {
-		return errcode.EngineReplayImpossible.Errorf("%s: %w; fix: run the previous version and configuration until a graceful shutdown", w.id, err)
+		return errcode.EngineReplayImpossible.Errorf("%s: %w", w.id, err).WithFix("run the previous version and configuration until a graceful shutdown")
 	}
 	if w.sink, err = factory.NewSink(cfg, w.Env); err != nil {
 		return err
@@ -189,7 +189,7 @@ func (w *replay) judge(stopped error, changed bool) error {
 		if !changed {
 			return stopped // the current settings would stop there too
 		}
-		return errcode.EngineReplayImpossible.Errorf("the previous settings of %s stop at a change, and later changes may already be published: %s", w.id, errcode.Parse(errcode.Text(stopped)).Problem)
+		return errcode.EngineReplayImpossible.Errorf("the previous settings of %s stop at a change, and later changes may already be published: %s", w.id, errcode.Flatten(stopped).Problem)
 	}
 	return nil
 }

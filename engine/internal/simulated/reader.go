@@ -97,7 +97,7 @@ func (r *reader) emitTransaction(ctx context.Context, t transaction, txn *event.
 		events = append(events, &event.Event{Kind: event.Rows, Rows: uint32(skipped - 1)})
 	case skipped == 1:
 	case t.unreadable:
-		return &unreadable{connector.StopError{Destination: r.config.Name, Code: string(errcode.BinlogStatementFormat), What: "a statement changed rows"}, txn.ID()}
+		return &unreadable{connector.StopError{Destination: r.config.Name, Code: errcode.BinlogStatementFormat, Problem: "a statement changed rows"}, txn.ID()}
 	default:
 		events = r.captured(t)
 	}

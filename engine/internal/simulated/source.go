@@ -93,7 +93,7 @@ func (s *Source) CheckPosition(_ context.Context, at event.Position) (bool, erro
 }
 
 func (s *Source) stop(code errcode.Code, class ...error) error {
-	return &connector.StopError{Destination: s.config.Name, Code: string(code), What: "cannot read", Err: errors.Join(class...)}
+	return &connector.StopError{Destination: s.config.Name, Code: code, Problem: "cannot read", Err: errors.Join(class...)}
 }
 
 func (s *Source) check(at event.Position) error {

@@ -195,7 +195,7 @@ func (g *Guard) Admit(ctx context.Context, events []*event.Event) error {
 	if _, isStop := err.(*Stop); isStop || err == nil {
 		return err
 	}
-	return &Stop{err: errcode.SinkRuleUnmatched.Errorf("cannot check the rules that have no table yet: %s", errcode.Line(err)), guard: g}
+	return &Stop{err: errcode.SinkRuleUnmatched.Errorf("cannot check the rules that have no table yet: %w", errcode.Quote(err)), guard: g}
 }
 
 func (g *Guard) admitTable(ctx context.Context, t *event.Table) error {

@@ -10,6 +10,8 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (
@@ -84,13 +86,13 @@ func Check(ctx context.Context, dir string) error {
 		return conn.Close()
 	}
 	if reason, err := os.ReadFile(filepath.Join(dir, noteName)); err == nil {
-		return fmt.Errorf("binlogmq could not create %s at its last start: %s; "+
-			"fix: correct that, or set admin.listen and admin.token_file; then restart it", Path(dir), reason)
+		return errcode.Errorf("binlogmq could not create %s at its last start: %s", Path(dir), reason).
+			WithFix("correct that, or set admin.listen and admin.token_file; then restart it")
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%s: %w; fix: run the command as the user that runs binlogmq", Path(dir), fs.ErrPermission)
+		return errcode.Errorf("%s: %w", Path(dir), fs.ErrPermission).WithFix("run the command as the user that runs binlogmq")
 	}
-	return fmt.Errorf("%w: nothing listens at %s; fix: start it with: binlogmq run", ErrNoProcess, Path(dir))
+	return errcode.Errorf("%w: nothing listens at %s", ErrNoProcess, Path(dir)).WithFix("start it with: binlogmq run")
 }
 
 // withAddress calls use with an address for the socket in dir. If the path is too long for

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
@@ -56,6 +57,6 @@ func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
 func Report(log *slog.Logger, table, column, change, hint string) {
 	logonce.Warn(log, "format changes a value", "table", table, "column", column, "change", change, "hint", hint)
 	if h, ok := log.Handler().(handler); ok {
-		h.list.add(fmt.Sprintf("the format has changed values of %s.%s: %s; fix: %s", table, column, change, hint))
+		h.list.add(errcode.Join(fmt.Sprintf("the format has changed values of %s.%s: %s", table, column, change), hint))
 	}
 }

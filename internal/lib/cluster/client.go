@@ -75,7 +75,7 @@ func (c *Client) Call(ctx context.Context, node Node, request Request) (Response
 		return Response{}, ErrNoAddress
 	}
 	if !hmac.Equal([]byte(node.Signature), []byte(sign(request.Token, node.Session, node.URL))) {
-		return Response{}, errcode.ClusterNodeUnreachable.Errorf("the address of node %s %s; fix: give all nodes the same token", node.Name, OtherToken)
+		return Response{}, errcode.ClusterNodeUnreachable.Errorf("the address of node %s %s", node.Name, OtherToken).WithFix("give all nodes the same token")
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var pinger sync.WaitGroup
@@ -90,9 +90,9 @@ func (c *Client) Call(ctx context.Context, node Node, request Request) (Response
 	case err == nil:
 		return response, nil
 	case request.Changes && connected.Load():
-		return Response{}, errcode.ClusterResultUnknown.Errorf("node %s may or may not have applied the request: %v; fix: see binlogmq status before you repeat it", node.Name, err)
+		return Response{}, errcode.ClusterResultUnknown.Errorf("node %s may or may not have applied the request: %v", node.Name, err)
 	}
-	return Response{}, errcode.ClusterNodeUnreachable.Errorf("node %s does not answer at %s: %v; fix: check that node, and its admin.advertise", node.Name, node.URL, err)
+	return Response{}, errcode.ClusterNodeUnreachable.Errorf("node %s does not answer at %s: %v", node.Name, node.URL, err)
 }
 
 func (c *Client) awaitSilence(ctx context.Context, node Node) error {

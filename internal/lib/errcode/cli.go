@@ -8,16 +8,16 @@ var (
 	CLIFailed = define("CLI_FAILED", OnlyDelays,
 		"A command failed for a reason without a code of its own, such as an interrupt or an I/O error.",
 		"Fix the cause in the message.")
-	CLINotConfirmed = define("CLI_NOT_CONFIRMED", OnlyDelays,
+	CLINotConfirmed = defineStandard("CLI_NOT_CONFIRMED", OnlyDelays,
 		"The prompt was not answered with `yes`. Nothing was changed.",
-		"Type `yes`, or pass `--yes` in scripts.")
+		"Type `yes`, or pass `--yes`. A script needs the flag.")
 	CLIRecipeUnfit = define("CLI_RECIPE_UNFIT", OnlyDelays,
 		"`recipe` cannot write a correct copy from this sink.",
 		"Set the keys in the message, or follow the warnings about the tables. `init --for` writes a [sink that fits](../guide/consuming.md).")
 	CLICopyIncomplete = define("CLI_COPY_INCOMPLETE", OnlyDelays,
 		"`recipe --wait` reached its time limit, or a repair needs an operator.",
 		"Follow the fix in the message, and rerun the command. `--tables` can leave a table out.")
-	CLIFileExists = define("CLI_FILE_EXISTS", OnlyDelays,
+	CLIFileExists = defineStandard("CLI_FILE_EXISTS", OnlyDelays,
 		"`binlogmq init` would overwrite a file.",
 		"Choose another path with `--config`, or pass `--force`. A token file is never overwritten: delete it, or make it private.")
 	CLINotFound = define("CLI_NOT_FOUND", OnlyDelays,
@@ -35,9 +35,9 @@ var (
 	CLISnapshotActive = define("CLI_SNAPSHOT_ACTIVE", OnlyDelays,
 		"A snapshot in progress prevents a consistent export or import.",
 		"Wait until `binlogmq snapshot status` shows no pending chunks. For an export, stopping binlogmq is enough.")
-	CLIImportInvalid = define("CLI_IMPORT_INVALID", OnlyDelays,
+	CLIImportInvalid = defineStandard("CLI_IMPORT_INVALID", OnlyDelays,
 		"The cursors to import are unreadable or were modified.",
-		"Use the unchanged output of `binlogmq cursor export`, or the `meta.dat` or ZooKeeper of a stopped Canal server.")
+		"Use the unchanged output of `binlogmq cursor export`. For Canal, use the `meta.dat` or ZooKeeper of a stopped server.")
 	CLIImportConflict = define("CLI_IMPORT_CONFLICT", OnlyDelays,
 		"A Canal cursor cannot be numbered consistently with the saved cursors.",
 		"Run binlogmq until its cursors are saved again, or move them to the position in the message. Then rerun the import.")

@@ -2,9 +2,9 @@ package errcode
 
 // Codes of the configuration file.
 var (
-	ConfigUnreadable = define("CONFIG_UNREADABLE", OnlyDelays|ConcernsNode,
+	ConfigUnreadable = defineStandard("CONFIG_UNREADABLE", OnlyDelays|ConcernsNode,
 		"The configuration file cannot be read.",
-		"Pass its path with `--config`, or create one with `binlogmq init`.")
+		"Pass its path with `--config` (`-c`), or create one with: `binlogmq init`.")
 	ConfigSyntax = define("CONFIG_SYNTAX", OnlyDelays|ConcernsNode,
 		"The configuration file is not valid YAML.",
 		"Check the reported line and the next one. Indent with spaces. Quote values that start with `*`, `!`, `&`, `@` or `{`, and `${NAME}` inside `{ }` or `[ ]`.")

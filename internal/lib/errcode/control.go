@@ -2,18 +2,18 @@ package errcode
 
 // Codes of the admin server and of live control.
 var (
-	AdminUnauthorized = define("ADMIN_UNAUTHORIZED", OnlyDelays,
+	AdminUnauthorized = defineStandard("ADMIN_UNAUTHORIZED", OnlyDelays,
 		"The request has no admin token, or the wrong one.",
-		"Send `Authorization: Bearer TOKEN`. Commands take the token from `BINLOGMQ_ADMIN_TOKEN`, or else from the configuration.")
+		"Send the header `Authorization: Bearer TOKEN`, or set `BINLOGMQ_ADMIN_TOKEN` for a command. Without that variable, commands take the token from the configuration.")
 	AdminTokenRequired = define("ADMIN_TOKEN_REQUIRED", OnlyDelays,
 		"The admin listener has no token, so it serves only probes and metrics.",
 		"Set `admin.token_file` or `admin.token`, then restart. With file state, commands such as `reload` can use the [socket](api.md#the-socket).")
-	AdminReadOnly = define("ADMIN_READ_ONLY", OnlyDelays,
+	AdminReadOnly = defineStandard("ADMIN_READ_ONLY", OnlyDelays,
 		"The admin server is read-only.",
 		"Remove `admin.read_only`, and restart.")
-	ControlRestartRequired = define("CONTROL_RESTART_REQUIRED", OnlyDelays,
+	ControlRestartRequired = defineStandard("CONTROL_RESTART_REQUIRED", OnlyDelays,
 		"A reload would change a setting that only a restart can apply. Nothing was changed.",
-		"Restart binlogmq, or revert the keys in the message and reload.")
+		"Restart binlogmq, or revert that change. The message names the keys.")
 	ControlCheckFailed = define("CONTROL_CHECK_FAILED", OnlyDelays,
 		"A source or broker rejected the settings of a reload, or is unreachable. Nothing was changed.",
 		"Fix the listed problems. If they are temporary, use `binlogmq reload --force`.")
@@ -26,10 +26,10 @@ var (
 	ControlChoiceInvalid = define("CONTROL_CHOICE_INVALID", OnlyDelays,
 		"The choice is unknown or does not apply to what has stopped, or the failure has changed since it was listed.",
 		"List the current choices with `binlogmq recover`.")
-	ControlOtherState = define("CONTROL_OTHER_STATE", OnlyDelays,
+	ControlOtherState = defineStandard("CONTROL_OTHER_STATE", OnlyDelays,
 		"The process at `admin.listen` uses other saved state than the command's configuration names, so it belongs to another deployment.",
-		"Pass that process's file with `-c`, or give each deployment its own `admin.listen`.")
-	ControlConfigOutdated = define("CONTROL_CONFIG_OUTDATED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
+		"Pass that process's configuration with `-c`, or give this one another `admin.listen`.")
+	ControlConfigOutdated = defineStandard("CONTROL_CONFIG_OUTDATED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"This node's file is [outdated](deployment.md#outdated-nodes). Taking over would undo a change, such as a new mask.",
-		"Update this node's file. To return to the older settings on purpose, run `binlogmq reload --force`.")
+		"Update its configuration file; to return to the older settings, run: `binlogmq reload --force`.")
 )

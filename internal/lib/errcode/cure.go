@@ -1,7 +1,5 @@
 package errcode
 
-import "errors"
-
 // Cure says what ends a failure with the least loss, if its code does not. The values are stored.
 type Cure string
 
@@ -14,19 +12,14 @@ const (
 )
 
 // Mark returns err with this cure. Its text stays the same.
-func (c Cure) Mark(err error) error { return &curable{err, c} }
+func (c Cure) Mark(err error) error { return &Message{Err: err, cure: c} }
 
-// CureOf returns the cure in err's chain, or "".
+// CureOf returns the cure in err's tree, or "".
 func CureOf(err error) Cure {
-	if e, ok := errors.AsType[*curable](err); ok {
-		return e.cure
+	for _, e := range each[holder](err) {
+		if cure := e.message().cure; cure != "" {
+			return cure
+		}
 	}
 	return ""
 }
-
-type curable struct {
-	error
-	cure Cure
-}
-
-func (e *curable) Unwrap() error { return e.error }

@@ -21,15 +21,15 @@ var (
 		"The file omits `unique_keys`, `key_offsets`, `tombstones`, `avro.types` or `system_versioned`, and an upgrade or an edit has changed its default. "+
 			"That would change a published table's keys, values or deletes.",
 		"Add one of the two lines in the message, and run `binlogmq reload`. The first keeps the messages as they are. The second starts a new epoch, and new keys do not replace the earlier ones in a compacted topic.")
-	EngineFailoverAmbiguous = define("ENGINE_FAILOVER_AMBIGUOUS", KindEpoch,
+	EngineFailoverAmbiguous = defineStandard("ENGINE_FAILOVER_AMBIGUOUS", KindEpoch,
 		"The source server changed, and binlogmq cannot determine which changes after the cursor are already published.",
 		"Run against the previous server until a graceful shutdown. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
 	EngineReplayImpossible = define("ENGINE_REPLAY_IMPOSSIBLE", KindEpoch,
 		"The output settings changed after an unclean shutdown, and the unacknowledged messages cannot be reproduced.",
 		"Run the previous version and configuration until a graceful shutdown. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
-	EngineReplayIncomplete = define("ENGINE_REPLAY_INCOMPLETE", KindEpoch,
+	EngineReplayIncomplete = defineStandard("ENGINE_REPLAY_INCOMPLETE", KindEpoch,
 		"The replay with the previous output settings ended before the broker confirmed everything.",
-		"Check the broker, then run `binlogmq recover --choice retry`. The replay resumes.")
+		"Check the broker. Then run `binlogmq recover --choice retry`. The replay resumes.")
 	EngineTopicShared = define("ENGINE_TOPIC_SHARED", OnlyDelays,
 		"Two Pulsar sinks have the same topic template, but a topic allows one exclusive producer.",
 		"Add `{destination}` or a distinct literal to one of the templates.")

@@ -2,13 +2,17 @@
 // destination or a sink. "make docs" generates docs/reference/errors.md
 // from the definitions. A released code is never renamed or reused.
 //
-// A message reads "[CODE] problem, location; fix: advice".
+// An error is a [Message], which keeps its code, problem, location, fix and command apart:
+//
+//	errcode.FileOpenFailed.Errorf("cannot open %s: %w", path, err).WithFix("check file.path")
+//
+// Wrap and join it like any other error, but with %w: the %v of package fmt keeps only its text. [Of] and
+// [Describe] return the parts again. The text, "[CODE] problem, location; fix: advice", is for
+// output. Only a saved failure and another process deliver errors as text, which [Parse] reads.
 package errcode
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -37,6 +41,19 @@ func define(code Code, class Class, problem, fix string) Code {
 	return code
 }
 
+var standardFixes = map[Code]string{}
+
+// defineStandard is define for a code whose errors share a fix. The first sentence of fix is
+// that standard fix, so it must not have a link. Only the reference shows the other sentences.
+func defineStandard(code Code, class Class, problem, fix string) Code {
+	sentence, _, _ := strings.Cut(strings.ReplaceAll(fix, "`", "")+" ", ". ")
+	standardFixes[code] = strings.ToLower(sentence[:1]) + sentence[1:]
+	return define(code, class, problem, fix)
+}
+
+// StandardFix returns the fix that errors with this code have unless they name their own, or "".
+func (c Code) StandardFix() string { return standardFixes[c] }
+
 // All returns every definition, sorted by code.
 func All() []Entry {
 	return slices.SortedFunc(maps.Values(entries), func(a, b Entry) int { return cmp.Compare(a.Code, b.Code) })
@@ -51,42 +68,8 @@ func (c Code) Prefix(message string) string {
 	if c == "" {
 		return message
 	}
-	tag := c.Tag() + " "
-	return tag + strings.ReplaceAll(message, tag, "")
+	return c.Tag() + " " + c.Omit(message)
 }
 
-// New returns an error with this code.
-func (c Code) New(text string) error { return &codedError{c, errors.New(text)} }
-
-// Errorf is fmt.Errorf for an error with this code.
-func (c Code) Errorf(format string, args ...any) error {
-	return &codedError{c, fmt.Errorf(format, args...)}
-}
-
-// Wrap returns err with a code at the start of its message. A code that err
-// already has is more specific than c, so it is kept. Wrap(nil) is nil.
-func (c Code) Wrap(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &codedError{cmp.Or(Of(err), c), err}
-}
-
-// Of returns the outermost code in err's chain, or "". Other error types
-// provide a code with the method ErrorCode() string.
-func Of(err error) Code {
-	var coded interface{ ErrorCode() string }
-	if errors.As(err, &coded) {
-		return Code(coded.ErrorCode())
-	}
-	return ""
-}
-
-type codedError struct {
-	code Code
-	err  error
-}
-
-func (e *codedError) Error() string     { return e.code.Prefix(e.err.Error()) }
-func (e *codedError) Unwrap() error     { return e.err }
-func (e *codedError) ErrorCode() string { return string(e.code) }
+// Omit removes the code from a message that is shown under that code.
+func (c Code) Omit(message string) string { return strings.ReplaceAll(message, c.Tag()+" ", "") }

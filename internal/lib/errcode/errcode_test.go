@@ -37,19 +37,23 @@ func TestDefinitionsAreComplete(t *testing.T) {
 
 func TestAdviceCompletesTheFix(t *testing.T) {
 	for _, c := range []struct {
-		text     string
+		fix      string
 		fallback bool
 		want     string
 	}{
-		{"failed", false, "resume"},
-		{"failed; fix: raise it", false, "raise it. Then resume"},
-		{"failed; fix: restore it", true, "restore it. Otherwise, resume"},
-		{"failed; fix: key (recommended): binlogmq retire", false, "key (recommended): binlogmq retire. Then resume"},
+		{"", false, "resume"},
+		{"raise it", false, "raise it. Then resume"},
+		{"restore it", true, "restore it. Otherwise, resume"},
+		{"key (recommended): binlogmq retire", false, "key (recommended): binlogmq retire. Then resume"},
 	} {
 		advice := Advice{Action: "resume", Command: "binlogmq run", Fallback: c.fallback}
-		got := Parse(Advise(Advise(SinkFailed.New(c.text), advice), advice).Error())
-		if want := (Message{SinkFailed, "failed", c.want, "binlogmq run"}); got != want {
-			t.Errorf("got %#v, want %#v", got, want)
+		cause := SinkFailed.New("failed").WithFix(c.fix)
+		err := Advise(Advise(cause, advice), advice)
+		want := Message{Code: SinkFailed, Problem: "failed", Fix: c.want, Command: "binlogmq run"}
+		for _, got := range []*Message{Describe(err), Parse(err.Error()), Parse(advice.Apply(cause.Error()))} {
+			if *got != want {
+				t.Errorf("got %#v, want %#v", *got, want)
+			}
 		}
 	}
 }
@@ -57,7 +61,9 @@ func TestAdviceCompletesTheFix(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add("[SINK_FAILED] failed; fix: raise it. Then retry (recommended): binlogmq run")
 	f.Fuzz(func(t *testing.T, text string) {
-		if got := Parse(text).String(); got != text && got+fixSeparator != text {
+		m := Parse(text)
+		want := m.Code.Prefix(text) // the code is shown once
+		if got := m.Error(); got != want && got+fixSeparator != want {
 			t.Errorf("%q became %q", text, got)
 		}
 	})

@@ -8,9 +8,9 @@ var (
 	KafkaTLS = define("KAFKA_TLS", OnlyDelays|ConcernsNode,
 		"The TLS handshake failed, or only one side uses TLS.",
 		"Match `kafka.tls` to the listener, and check the CA and the server name.")
-	KafkaAuthentication = define("KAFKA_AUTHENTICATION", KindExternal|OnlyDelays|ConcernsNode|Temporary,
+	KafkaAuthentication = defineStandard("KAFKA_AUTHENTICATION", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The broker rejected the SASL login, or expects one.",
-		"Check the mechanism and the credentials in `kafka.sasl`, and that the listener uses SASL.")
+		"Check the mechanism, user and password or token in `kafka.sasl`, and that the listener uses SASL.")
 	KafkaAccessDenied = define("KAFKA_ACCESS_DENIED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The sink's user lacks an ACL.",
 		"Run the `kafka-acls.sh` command in the message, or allow the IAM actions that it names.")
@@ -38,9 +38,9 @@ var (
 	KafkaMessageTooLarge = define("KAFKA_MESSAGE_TOO_LARGE", OnlyDelays,
 		"A message exceeds the topic's `max.message.bytes`.",
 		"Raise the limit and the consumers' fetch limits, or set the sink's `oversize` policy. If the row's SQL statement makes it too large, lower `row_query_max_length`.")
-	KafkaProduceRejected = define("KAFKA_PRODUCE_REJECTED", OnlyDelays,
+	KafkaProduceRejected = defineStandard("KAFKA_PRODUCE_REJECTED", OnlyDelays,
 		"The broker rejected a batch. binlogmq keeps retrying.",
-		"Look up the Kafka error in the message, and check the broker's log.")
+		"If this persists, check the broker's log. The message names the Kafka error.")
 	KafkaReplicasUnavailable = define("KAFKA_REPLICAS_UNAVAILABLE", OnlyDelays,
 		"A partition has no leader or fewer in-sync replicas than `min.insync.replicas`, or its replication has stalled. Or a new topic waits for brokers. binlogmq keeps retrying, also after a restart.",
 		"Start the missing brokers and controllers.")

@@ -1,92 +1,196 @@
 package errcode
 
 import (
-	"regexp"
+	"cmp"
+	"fmt"
 	"strings"
 )
 
-// commandSeparator starts the command that ends a stop.
-const commandSeparator = " (recommended): "
+const (
+	fixSeparator     = "; fix: "
+	commandSeparator = " (recommended): "
+)
 
-// Message is an error in the parts that a terminal or the dashboard shows on separate lines.
-// It travels as one line of text: in the log, in the admin API and in the saved failures.
+// Message is an error in its parts, all of which are optional. An error type that callers
+// must recognize, such as a stop of the source, embeds it and sets Fix directly.
 type Message struct {
-	Code    Code
-	Problem string // with its location
-	Fix     string
-	Command string // ends the stop; only a stop has one
+	Code     Code
+	Problem  string
+	Err      error  // the cause, whose text follows Problem
+	Location string // if the problem does not name it
+	Fix      string
+	Command  string // ends the stop; only a stop has one
+
+	quoted   string // the fix of an error whose text is part of this one's
+	fallback bool   // see Advice
+	cure     Cure
 }
 
-var leadingTag = regexp.MustCompile(`^\[([A-Z][A-Z0-9_]+)\] `)
+// New returns an error without a code of its own. Use it for one that has a fix.
+func New(problem string) *Message { return &Message{Problem: problem} }
 
-// Parse splits the text of an error. It reverses [Message.String].
-func Parse(text string) (m Message) {
-	if tag := leadingTag.FindStringSubmatch(text); tag != nil {
-		m.Code, text = Code(tag[1]), text[len(tag[0]):]
-	}
-	m.Problem, m.Fix = Split(text)
-	// The last one, because a row's key comes earlier and may contain any text.
-	if i := strings.LastIndex(m.Fix, commandSeparator+"binlogmq "); i > 0 {
-		m.Fix, m.Command = m.Fix[:i], m.Fix[i+len(commandSeparator):]
+// Errorf is like New, and formats the problem as fmt.Errorf does. An error among args keeps
+// its fix even with %v, which hides its code and its causes.
+func Errorf(format string, args ...any) *Message {
+	m := &Message{Err: fmt.Errorf(format, args...)}
+	for _, arg := range args {
+		if err, ok := arg.(error); ok {
+			m.quoted = cmp.Or(m.quoted, Describe(err).Fix)
+		}
 	}
 	return m
 }
 
-// String returns "[CODE] problem; fix: advice (recommended): command".
-func (m Message) String() string {
-	text := m.Problem
-	if m.Code != "" {
-		text = m.Code.Tag() + " " + text
+// Quote returns err on one line and with its fix, but hides its code and its causes.
+func Quote(err error) *Message { return &Message{Problem: Line(err), quoted: Describe(err).Fix} }
+
+// New returns an error with this code. Its fix is the code's standard fix, if there is one.
+func (c Code) New(problem string) *Message {
+	return &Message{Code: c, Problem: problem, Fix: c.StandardFix()}
+}
+
+// Errorf is like New, and formats the problem as [Errorf] does.
+func (c Code) Errorf(format string, args ...any) *Message {
+	m := Errorf(format, args...)
+	m.Code, m.Fix = c, c.StandardFix()
+	return m
+}
+
+// Wrap returns err with a code at the start of its message. A code that err
+// already has is more specific than c, so it is kept. Wrap(nil) is nil.
+func (c Code) Wrap(err error) error {
+	if err == nil {
+		return nil
 	}
-	if m.Fix != "" {
-		text += fixSeparator + m.Hint()
+	return &Message{Code: cmp.Or(Of(err), c), Err: err}
+}
+
+// WithFix sets the fix of an error that has just been created, and returns that error.
+func (m *Message) WithFix(fix string) error {
+	m.Fix = fix
+	return m
+}
+
+// WithFixf is WithFix with a format.
+func (m *Message) WithFixf(format string, args ...any) error {
+	return m.WithFix(fmt.Sprintf(format, args...))
+}
+
+// Error returns "[CODE] problem: cause (location); fix: advice (recommended): command".
+func (m *Message) Error() string {
+	if m.Command == "" {
+		return m.Code.Prefix(Join(m.Detail(), m.Fix))
+	}
+	joint := ". Then "
+	if Describe(m.Err).Fix == "" {
+		joint = fixSeparator
+	} else if m.fallback {
+		joint = ". Otherwise, "
+	}
+	return m.Code.Prefix(strings.TrimSuffix(m.Detail(), ";") + joint + m.Hint())
+}
+
+// Detail returns the problem with its cause and its location.
+func (m *Message) Detail() string {
+	text := m.Problem
+	if m.Err != nil {
+		if text != "" {
+			text += ": "
+		}
+		text += m.Err.Error()
+	}
+	if m.Location != "" {
+		text += " (" + m.Location + ")"
 	}
 	return text
 }
 
+// Summary is Detail, starting with the code.
+func (m *Message) Summary() string { return m.Code.Prefix(m.Detail()) }
+
 // Hint returns the fix and the command.
-func (m Message) Hint() string {
+func (m *Message) Hint() string {
 	if m.Command == "" {
 		return m.Fix
 	}
 	return m.Fix + commandSeparator + m.Command
 }
 
-// Advice completes the fix of a stop with the step that ends it.
-type Advice struct {
-	Action   string // such as "skip the transaction"
-	Command  string
-	Fallback bool // it applies if the error's own fix is impossible, not after that fix
-}
+// ErrorCode returns Code or, if that is empty, the code of the cause.
+func (m *Message) ErrorCode() string { return string(cmp.Or(m.Code, Of(m.Err))) }
 
-// Apply adds the advice to the text of an error.
-func (a Advice) Apply(text string) string {
-	joint := ". Then "
-	if _, fix := Split(text); fix == "" {
-		joint = fixSeparator
-	} else if a.Fallback {
-		joint = ". Otherwise, "
+// Unwrap returns the cause.
+func (m *Message) Unwrap() error { return m.Err }
+
+func (m *Message) message() *Message { return m }
+
+// Of returns the outermost code in err's tree, or "". An error type that does not embed
+// Message provides its code with the method ErrorCode() string.
+func Of(err error) Code {
+	for _, coded := range each[interface{ ErrorCode() string }](err) {
+		if code := coded.ErrorCode(); code != "" {
+			return Code(code)
+		}
 	}
-	return strings.TrimSuffix(text, ";") + joint + a.Action + commandSeparator + a.Command
+	return ""
 }
 
-// Advise adds advice to an error, in place of any that it has.
-func Advise(err error, advice Advice) error {
-	return &advised{WithoutAdvice(err), advice}
-}
-
-// WithoutAdvice undoes Advise.
-func WithoutAdvice(err error) error {
-	if e, ok := err.(*advised); ok {
-		return e.error
+// Describe returns the parts of any error, however it was wrapped or joined. They are empty for nil.
+//
+// A wrapper such as fmt.Errorf("sink a: %w", err) offers its own words only as text. So the
+// problem is err's text up to the first fix that an error in its tree holds, and the rest is the
+// fix. Other words that look like a fix, as in a row's key, are part of the problem.
+// So is the code, if a wrapper has put words before it. [Flatten] moves it to Code.
+func Describe(err error) *Message {
+	m := &Message{}
+	if err == nil {
+		return m
 	}
-	return err
+	text := err.Error()
+	if rest, leads := strings.CutPrefix(text, Of(err).Tag()+" "); leads {
+		m.Code, text = Of(err), rest
+	}
+	m.Problem = text
+	for _, e := range each[holder](err) {
+		part := e.message()
+		for _, fix := range []string{part.Hint(), part.quoted} {
+			fix, _, _ = strings.Cut(fix, "\n") // a wrapper may have joined the lines
+			if end := strings.Index(text, fixSeparator+fix); fix != "" && end >= 0 && end < len(m.Problem) {
+				m.Problem, m.Fix = text[:end], text[end+len(fixSeparator):]
+			}
+		}
+		m.Command = cmp.Or(m.Command, part.Command)
+	}
+	if fix, ends := strings.CutSuffix(m.Fix, commandSeparator+m.Command); ends {
+		m.Fix = fix
+	} else {
+		m.Command = "" // other text follows it, so it stays in the fix
+	}
+	return m
 }
 
-type advised struct {
-	error
-	advice Advice
+// Flatten is Describe for a single line that starts with the code, like [Text].
+func Flatten(err error) *Message {
+	m := Describe(Of(err).Wrap(err))
+	m.Problem, m.Fix = oneLine(m.Problem), oneLine(m.Fix)
+	return m
 }
 
-func (e *advised) Unwrap() error { return e.error }
-func (e *advised) Error() string { return e.advice.Apply(e.error.Error()) }
+// holder is a Message, or an error that embeds one.
+type holder interface{ message() *Message }
+
+// each returns the errors of type T in err's tree, in the order in which errors.As tries them.
+func each[T any](err error) (found []T) {
+	if match, ok := err.(T); ok {
+		found = append(found, match)
+	}
+	switch wrapper := err.(type) {
+	case interface{ Unwrap() error }:
+		found = append(found, each[T](wrapper.Unwrap())...)
+	case interface{ Unwrap() []error }:
+		for _, cause := range wrapper.Unwrap() {
+			found = append(found, each[T](cause)...)
+		}
+	}
+	return found
+}

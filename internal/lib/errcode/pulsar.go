@@ -20,9 +20,9 @@ var (
 	PulsarSetupNeeded = define("PULSAR_SETUP_NEEDED", OnlyDelays,
 		"The sink's role may not prepare its namespace or topics.",
 		"Give an administrator the commands that `binlogmq check` prints on standard error.")
-	PulsarRequestFailed = define("PULSAR_REQUEST_FAILED", OnlyDelays|ConcernsNode,
+	PulsarRequestFailed = defineStandard("PULSAR_REQUEST_FAILED", OnlyDelays|ConcernsNode,
 		"The broker failed a request. The sink retries.",
-		"If the error persists, look for its cause in the broker's log.")
+		"Check the broker's log if this repeats.")
 	PulsarAdminFailed = define("PULSAR_ADMIN_FAILED", OnlyDelays|ConcernsNode,
 		"A request to the admin API failed. The sink retries.",
 		"Check `pulsar.admin_url`, and list several brokers there. Brokers redirect requests to each other, so all must be reachable. With a token, they must not redirect from HTTPS to HTTP.")
@@ -77,7 +77,7 @@ var (
 	PulsarStateCorrupt = define("PULSAR_STATE_CORRUPT", KindEpoch,
 		"The sink state in the cursor is corrupt, or a newer version wrote it.",
 		"Restore the cursor from a backup. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
-	PulsarCheckpointFailed = define("PULSAR_CHECKPOINT_FAILED", OnlyDelays,
+	PulsarCheckpointFailed = defineStandard("PULSAR_CHECKPOINT_FAILED", OnlyDelays,
 		"The sink cannot save its state, which it must do before it publishes to an idle partition. It retries.",
 		"Check the state store.")
 )

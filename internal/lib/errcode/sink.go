@@ -20,7 +20,7 @@ var (
 	SinkIdentityConflict = define("SINK_IDENTITY_CONFLICT", KindConflict,
 		"Another process with separate state uses the same deployment, destination and sink name.",
 		"Stop the other process, or let both share their state in MySQL or ZooKeeper. Then [start a new epoch](delivery.md#starting-a-new-epoch).")
-	SinkStateUnreadable = define("SINK_STATE_UNREADABLE", KindEpoch,
+	SinkStateUnreadable = defineStandard("SINK_STATE_UNREADABLE", KindEpoch,
 		"The sink's saved state is corrupt, or a newer version wrote it.",
 		"Run the version that wrote it, or restore the state from a backup.")
 	SinkReplayRequired = define("SINK_REPLAY_REQUIRED", KindEpoch,
@@ -62,10 +62,10 @@ var (
 
 // Errors of the embedded server.
 var (
-	StateCursorDiverged = define("STATE_CURSOR_DIVERGED", KindOtherBinlog,
+	StateCursorDiverged = defineStandard("STATE_CURSOR_DIVERGED", KindOtherBinlog,
 		"A cursor does not match the source's binlog. The source lost transactions, was restored, or is a different server.",
 		"Read from the server that has the published transactions. Otherwise run `binlogmq recover --choice snapshot`.")
-	EngineStreamInvalid = define("ENGINE_STREAM_INVALID", KindContent,
+	EngineStreamInvalid = defineStandard("ENGINE_STREAM_INVALID", KindContent,
 		"The change stream violates an internal ordering rule. Nothing after it was published.",
-		"Restart, and report the message as a bug.")
+		"Report this as a bug. Then restart binlogmq.")
 )

@@ -65,7 +65,7 @@ var (
 	SourceCommitsHidden = define("SOURCE_COMMITS_HIDDEN", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"`source.wait_for_commit` is `always`, but the source [cannot show](source.md#waiting-for-commits) which transactions have committed.",
 		"Enable GTIDs, or set `binlog_order_commits=ON` on MySQL 5.7 or later. Otherwise set `wait_for_commit: auto`.")
-	SourceDiverged = define("SOURCE_DIVERGED", KindOtherBinlog,
+	SourceDiverged = defineStandard("SOURCE_DIVERGED", KindOtherBinlog,
 		"Another listed server gets transactions that do not reach the one that is read, and lacks some that were published. The destination runs but is unhealthy.",
 		"Repair replication, or remove the wrong server from `source.address`. To continue on the other server, run `binlogmq recover --choice snapshot`.")
 	SourceUnloggedTransactions = define("SOURCE_UNLOGGED_TRANSACTIONS", KindPurge,
@@ -114,9 +114,9 @@ var (
 	SnapshotStalled = define("SNAPSHOT_STALLED", OnlyDelays,
 		"`snapshot.max_pending` is reached and a subscription has acknowledged no chunk for a minute.",
 		"Fix that sink or client, or let the snapshot continue without it: pause the sink, or disconnect the client.")
-	SnapshotCommitPending = define("SNAPSHOT_COMMIT_PENDING", OnlyDelays,
+	SnapshotCommitPending = defineStandard("SNAPSHOT_COMMIT_PENDING", OnlyDelays,
 		"The source has not confirmed for a minute that logged transactions are visible to SELECT. The snapshot keeps retrying.",
-		"Check for commits that wait for a semi-synchronous replica, and for stalled sinks. A busy source without GTIDs needs `binlog_order_commits=ON`.")
+		"Check semi-synchronous replicas and stalled sinks; without GTIDs, set `binlog_order_commits=ON`.")
 	SnapshotPositionLost = define("SNAPSHOT_POSITION_LOST", KindOtherBinlog,
 		"Saved snapshot chunks no longer fit the stream: the source lost transactions, or only part of the state was restored.",
 		"Restore the whole state from one backup. Otherwise run `binlogmq recover --choice snapshot`.")

@@ -26,10 +26,10 @@ var (
 	StatePredecessor = define("STATE_PREDECESSOR", KindNoCursor,
 		"A destination without cursors has found a [predecessor](delivery.md#renamed-pipelines). Usually `deployment` or the destination's name has changed. A default name changes with the database in the source's URL.",
 		"Add the lines in the message, which restore the names, or run `binlogmq recover --choice take-over`. For a separate pipeline, choose `start-new`.")
-	StateRolledBack = define("STATE_ROLLED_BACK", KindEpoch,
+	StateRolledBack = defineStandard("STATE_ROLLED_BACK", KindEpoch,
 		"The state database has lost committed writes, after a lossy failover or a restore.",
-		"Point `meta.mysql` at the server with the newest state. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
-	StateInconsistent = define("STATE_INCONSISTENT", KindEpoch,
+		"Point `meta.mysql` at the newest state. If no server has it, [start a new epoch](delivery.md#starting-a-new-epoch).")
+	StateInconsistent = defineStandard("STATE_INCONSISTENT", KindEpoch,
 		"A cursor is older than the snapshot state, usually because it was restored alone.",
-		"Restore the whole state from one backup. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
+		"Restore the whole state from the same backup. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
 )

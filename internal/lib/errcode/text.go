@@ -7,24 +7,42 @@ import (
 	"strings"
 )
 
-// fixSeparator starts the advice in a message.
-const fixSeparator = "; fix: "
-
 // Line formats an error, which may be joined or nil, without line breaks.
 func Line(err error) string {
 	if err == nil {
 		return ""
 	}
-	return strings.ReplaceAll(err.Error(), "\n", "; ")
+	return oneLine(err.Error())
 }
+
+func oneLine(text string) string { return strings.ReplaceAll(text, "\n", "; ") }
 
 // Text is Line, starting with the error's code if it has one.
 func Text(err error) string { return Of(err).Prefix(Line(err)) }
 
-// Split separates the problem in a message from its advice, which may be "".
-func Split(message string) (problem, fix string) {
-	problem, fix, _ = strings.Cut(message, fixSeparator)
-	return problem, fix
+// Join returns the text of a warning or an error. fix may be "".
+func Join(problem, fix string) string {
+	if fix == "" {
+		return problem
+	}
+	return problem + fixSeparator + fix
+}
+
+var leadingTag = regexp.MustCompile(`^\[([A-Z][A-Z0-9_]+)\] `)
+
+// Parse reads the text of a saved failure, or of an error or a warning from another process.
+// For an error of this process, use [Describe].
+func Parse(text string) *Message {
+	m := &Message{}
+	if tag := leadingTag.FindStringSubmatch(text); tag != nil {
+		m.Code, text = Code(tag[1]), text[len(tag[0]):]
+	}
+	m.Problem, m.Fix, _ = strings.Cut(text, fixSeparator)
+	// The last one, because a row's key comes earlier and may contain any text.
+	if i := strings.LastIndex(m.Fix, commandSeparator+"binlogmq "); i > 0 {
+		m.Fix, m.Command = m.Fix[:i], m.Fix[i+len(commandSeparator):]
+	}
+	return m
 }
 
 var plainWord = regexp.MustCompile(`^[\w./-][\w./:@,=-]*$`)

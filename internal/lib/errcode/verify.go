@@ -11,13 +11,13 @@ var (
 	VerifySinkBehind = define("VERIFY_SINK_BEHIND", OnlyDelays,
 		"The sink has not published the changes or repairs that `verify` waits for.",
 		"Start binlogmq or resume the sink, and check `binlogmq status`. If the sink is only lagging, raise `--wait`.")
-	VerifySettingsDiffer = define("VERIFY_SETTINGS_DIFFER", OnlyDelays,
+	VerifySettingsDiffer = defineStandard("VERIFY_SETTINGS_DIFFER", OnlyDelays,
 		"The sink publishes with other output settings than those in the configuration file.",
-		"Use the file that binlogmq runs with, or apply this one with `binlogmq reload`.")
-	VerifyTopicUnreadable = define("VERIFY_TOPIC_UNREADABLE", OnlyDelays,
+		"Use the file that binlogmq runs with, or apply this one with: `binlogmq reload`.")
+	VerifyTopicUnreadable = defineStandard("VERIFY_TOPIC_UNREADABLE", OnlyDelays,
 		"`verify` cannot read a topic or the schemas of its messages.",
-		"Check that the broker and any schema registry are reachable, and grant the sink's account READ (Kafka) or `consume` (Pulsar).")
-	VerifyTempFile = define("VERIFY_TEMP_FILE", OnlyDelays,
+		"Check the connection, and the sink's permission to read. That is READ in Kafka and `consume` in Pulsar. Any schema registry must be reachable too.")
+	VerifyTempFile = defineStandard("VERIFY_TEMP_FILE", OnlyDelays,
 		"`verify` cannot write or read its temporary files.",
-		"Set `TMPDIR` to a writable directory with enough free space.")
+		"Set `TMPDIR` to a writable directory with free space.")
 )

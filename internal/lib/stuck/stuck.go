@@ -148,7 +148,7 @@ func (s Scope) sample(ctx context.Context, task Task, waits *Waits) {
 			continue
 		}
 		if unchanged++; unchanged == samples {
-			endIncident = s.Monitor.report(&Incident{s.Client, task.Code.Errorf("%s; fix: %s", task.Problem(), fix)})
+			endIncident = s.Monitor.report(&Incident{s.Client, task.Code.New(task.Problem()).WithFix(fix)})
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 // because each of them stops the sink.
 const examples = 3
 
-// Subject returns the name of the object that a Finding.Where refers to, or
+// Subject returns the name of the object that a Finding.Location refers to, or
 // false for other kinds of objects.
 type Subject func(where string) (name string, ok bool)
 
@@ -23,7 +23,7 @@ type Subject func(where string) (name string, ok bool)
 type member struct {
 	sink.Finding
 	name  string
-	words []string // of What
+	words []string // of Message
 }
 
 // Merge replaces the findings that report the same problem for several objects
@@ -33,8 +33,8 @@ func Merge(found []sink.Finding, noun string, subject Subject) []sink.Finding {
 	var groups [][]member
 	for _, f := range found {
 		m, at := member{Finding: f}, -1
-		if name, ok := subject(f.Where); ok {
-			m.name, m.words = name, strings.Fields(f.What)
+		if name, ok := subject(f.Location); ok {
+			m.name, m.words = name, strings.Fields(f.Message)
 			at = slices.IndexFunc(groups, func(g []member) bool { return g[0].name != "" && sameProblem(g[0], m) })
 		}
 		if at < 0 {
@@ -53,7 +53,7 @@ func Merge(found []sink.Finding, noun string, subject Subject) []sink.Finding {
 // sameProblem reports whether two findings differ only in numbers and in the
 // names of their objects.
 func sameProblem(a, b member) bool {
-	return a.Severity == b.Severity && slices.EqualFunc(a.words, b.words, func(x, y string) bool {
+	return a.Severity == b.Severity && a.Code == b.Code && slices.EqualFunc(a.words, b.words, func(x, y string) bool {
 		return x == y || numeric(x) && numeric(y) ||
 			strings.Contains(x, path.Base(a.name)) && strings.Contains(y, path.Base(b.name))
 	})
@@ -77,15 +77,15 @@ func summarize(group []member, noun string) sink.Finding {
 	for _, m := range group[:listed] {
 		names = append(names, m.name)
 	}
-	f.Where = fmt.Sprintf("%d %ss: %s", len(group), noun, strings.Join(names, ", "))
+	f.Location = fmt.Sprintf("%d %ss: %s", len(group), noun, strings.Join(names, ", "))
 	if rest := len(group) - listed; rest > 0 {
-		f.Where += fmt.Sprintf(" and %d more", rest)
+		f.Location += fmt.Sprintf(" and %d more", rest)
 	}
-	if slices.ContainsFunc(group, func(m member) bool { return m.What != first.What }) {
-		f.What += fmt.Sprintf(" (%s %s; the others are similar)", noun, first.name)
+	if slices.ContainsFunc(group, func(m member) bool { return m.Message != first.Message }) {
+		f.Message += fmt.Sprintf(" (%s %s; the others are similar)", noun, first.name)
 	}
-	if slices.ContainsFunc(group, func(m member) bool { return m.Remedy != first.Remedy }) {
-		f.Remedy += fmt.Sprintf("\n(that is for %s; do the same for each %s)", first.name, noun)
+	if slices.ContainsFunc(group, func(m member) bool { return m.Fix != first.Fix }) {
+		f.Fix += fmt.Sprintf("\n(that is for %s; do the same for each %s)", first.name, noun)
 	}
 	return f
 }

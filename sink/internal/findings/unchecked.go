@@ -10,8 +10,8 @@ import (
 func Unchecked(where string, topics int, cause error) sink.Finding {
 	return sink.Finding{
 		Severity: sink.SeverityWarning,
-		Where:    where,
-		What:     fmt.Sprintf("could not check %d of the topics: %v", topics, cause),
-		Remedy:   "check the broker's load, and try again",
+		Location: where,
+		Message:  fmt.Sprintf("could not check %d of the topics: %v", topics, cause),
+		Fix:      "check the broker's load, and try again",
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
@@ -24,7 +25,7 @@ func ParseKey(t *event.Table, columns []int, texts []string) (image []byte, valu
 		case at >= 0:
 			stored, ok := parseValue(c, []byte(texts[at]))
 			if !ok {
-				return nil, nil, fmt.Errorf("column %s (%s) cannot hold the value; fix: write it like %s", c.Name, c.SQLType, example(c))
+				return nil, nil, errcode.Errorf("column %s (%s) cannot hold the value", c.Name, c.SQLType).WithFixf("write it like %s", example(c))
 			}
 			image = append(image, stored...)
 			values[at] = string(stored[sqlvalue.LengthPrefix(c):])

@@ -23,7 +23,7 @@ func LimitFromEnv() (int64, error) {
 	}
 	limit, err := units.ParseSize(text)
 	if err != nil || limit < 1<<20 {
-		return 0, errcode.ConfigInvalid.Errorf("%s is %q; fix: set it to a size of at least 1MiB, such as 2GiB", LimitVariable, text)
+		return 0, errcode.ConfigInvalid.Errorf("%s is %q", LimitVariable, text).WithFix("set it to a size of at least 1MiB, such as 2GiB")
 	}
 	return limit, nil
 }

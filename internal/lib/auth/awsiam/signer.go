@@ -71,10 +71,10 @@ func (s *Signer) identity(ctx context.Context, address string) (*identity, error
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithSharedConfigProfile(s.Profile), config.WithLogger(logging.Nop{}))
 	if err != nil {
-		return nil, errcode.ConfigAWSCredentials.Errorf("cannot load the AWS configuration: %w; fix: check aws_iam.profile and the AWS_* variables", err)
+		return nil, errcode.ConfigAWSCredentials.Errorf("cannot load the AWS configuration: %w", err).WithFix("check aws_iam.profile and the AWS_* variables")
 	}
 	if cfg.Region == "" {
-		return nil, errcode.ConfigAWSCredentials.Errorf("the AWS region of %s is unknown; fix: set aws_iam.region", address)
+		return nil, errcode.ConfigAWSCredentials.Errorf("the AWS region of %s is unknown", address).WithFix("set aws_iam.region")
 	}
 	provider := cfg.Credentials
 	if s.RoleARN != "" {
@@ -82,7 +82,8 @@ func (s *Signer) identity(ctx context.Context, address string) (*identity, error
 	}
 	keys, err := provider.Retrieve(ctx)
 	if err != nil {
-		return nil, errcode.ConfigAWSCredentials.Errorf("cannot get AWS credentials: %w; fix: give the workload a role, or set aws_iam.profile or the AWS_* variables", err)
+		return nil, errcode.ConfigAWSCredentials.Errorf("cannot get AWS credentials: %w", err).
+			WithFix("give the workload a role, or set aws_iam.profile or the AWS_* variables")
 	}
 	id := &identity{keys, cfg.Region}
 	s.last.Store(id)

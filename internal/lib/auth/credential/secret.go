@@ -41,14 +41,14 @@ func ReadFile(key, path string) (string, error) {
 		data, err = io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
 	}
 	if err != nil {
-		return "", errcode.ConfigSecretFile.Errorf("cannot read %s: %w; fix: name a file that this user can read", key, err)
+		return "", errcode.ConfigSecretFile.Errorf("cannot read %s: %w", key, err).WithFix("name a file that this user can read")
 	}
 	secret := strings.TrimRight(strings.TrimPrefix(string(data), "\ufeff"), "\r\n")
 	switch {
 	case len(data) > maxSecretBytes:
-		return "", errcode.ConfigSecretFile.Errorf("%s %s is larger than 1 MiB; fix: name a file that contains only the secret", key, path)
+		return "", errcode.ConfigSecretFile.Errorf("%s %s is larger than 1 MiB", key, path).WithFix("name a file that contains only the secret")
 	case strings.TrimSpace(secret) == "":
-		return "", errcode.ConfigSecretFile.Errorf("%s %s is empty; fix: write the secret to it", key, path)
+		return "", errcode.ConfigSecretFile.Errorf("%s %s is empty", key, path).WithFix("write the secret to it")
 	}
 	return secret, nil
 }

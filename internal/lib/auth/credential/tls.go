@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -33,8 +32,8 @@ func ReadCA(path string) (*x509.CertPool, error) {
 
 // fileError gives every unusable file the same code, which a running process retries.
 func fileError(key string, err error) error {
-	if code := errcode.Of(err); code != "" {
-		return errcode.ConfigTLSFile.New(key + ": " + strings.TrimPrefix(err.Error(), code.Tag()+" "))
+	if m := errcode.Describe(err); m.Code != "" {
+		return errcode.ConfigTLSFile.New(key + ": " + m.Problem).WithFix(m.Fix)
 	}
 	return errcode.ConfigTLSFile.Errorf("%s: %w", key, err)
 }

@@ -100,8 +100,8 @@ func (c *Client) Token(ctx context.Context) (string, error) {
 	}
 	if c.err != nil && !time.Now().Before(c.expires) {
 		// The cause is not wrapped, or sinks would take it for a broker failure.
-		return "", errcode.ConfigOAuth.Errorf("no OAuth token for client %s from %s: %v; fix: %s", a.ID, cmp.Or(c.opt.TokenURL, a.Issuer), c.err,
-			credential.NegotiationFix(c.err.Error(), "oauth.tls", "check the oauth section and the server"))
+		return "", errcode.ConfigOAuth.Errorf("no OAuth token for client %s from %s: %v", a.ID, cmp.Or(c.opt.TokenURL, a.Issuer), c.err).
+			WithFix(credential.NegotiationFix(c.err.Error(), "oauth.tls", "check the oauth section and the server"))
 	}
 	return c.token, nil
 }
@@ -117,10 +117,10 @@ func (c *Client) readAccount(ctx context.Context) (a account, err error) {
 		return a, err
 	}
 	if json.Unmarshal([]byte(text), &a) != nil || a.ID == "" || a.Secret == "" {
-		return a, errcode.ConfigSecretFile.Errorf("oauth.credentials_file %s is not a key file; fix: use JSON with client_id and client_secret", path)
+		return a, errcode.ConfigSecretFile.Errorf("oauth.credentials_file %s is not a key file", path).WithFix("use JSON with client_id and client_secret")
 	}
 	if a.Issuer = cmp.Or(c.opt.IssuerURL, a.Issuer); a.Issuer == "" && c.opt.TokenURL == "" {
-		return a, errcode.ConfigSecretFile.Errorf("oauth.credentials_file %s has no issuer_url; fix: set oauth.issuer_url or oauth.token_url", path)
+		return a, errcode.ConfigSecretFile.Errorf("oauth.credentials_file %s has no issuer_url", path).WithFix("set oauth.issuer_url or oauth.token_url")
 	}
 	return a, nil
 }

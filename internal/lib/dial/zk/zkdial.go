@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Dialer dials ZooKeeper for the client library. It captures the negotiated
@@ -27,16 +28,13 @@ type Dialer struct {
 	// OnRollback, if set, reports that a server has less history than the client has seen.
 	OnRollback func(address string)
 
-	heard    atomic.Pointer[time.Time] // when a server last sent something; nil before that
-	mismatch atomic.Value              // see Mismatch
+	heard    atomic.Pointer[time.Time]       // when a server last sent something; nil before that
+	mismatch atomic.Pointer[errcode.Message] // see Mismatch
 }
 
 // Mismatch returns the cause and its fix if TLS could not be negotiated since the last connection,
-// and else "". The client library only logs the errors of Dial.
-func (d *Dialer) Mismatch() string {
-	text, _ := d.mismatch.Load().(string)
-	return text
-}
+// and else nil. The client library only logs the errors of Dial.
+func (d *Dialer) Mismatch() *errcode.Message { return d.mismatch.Load() }
 
 // Granted returns the session timeout that a server has granted last; 0 before the first session. It is safe for concurrent use.
 func (d *Dialer) Granted() time.Duration { return time.Duration(d.granted.Load()) }
@@ -75,11 +73,11 @@ func (d *Dialer) dial(network, address string, timeout time.Duration) (net.Conn,
 	}
 	if err != nil {
 		if fix := credential.NegotiationFix(err.Error(), "meta.zookeeper.tls", ""); fix != "" {
-			d.mismatch.Store(err.Error() + "; fix: " + fix)
+			d.mismatch.Store(&errcode.Message{Problem: err.Error(), Fix: fix})
 		}
 		return nil, err
 	}
-	d.mismatch.Store("")
+	d.mismatch.Store(nil)
 	return c, nil
 }
 

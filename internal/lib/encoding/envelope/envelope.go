@@ -4,9 +4,10 @@ package envelope
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Kind identifies a field of the envelope.
@@ -57,12 +58,12 @@ type Field struct {
 func Parse(spec, prefix string) (Field, error) {
 	path, name, _ := strings.Cut(strings.TrimSpace(spec), ":")
 	if strings.Contains(name, ":") {
-		return Field{}, fmt.Errorf("%q has several colons; fix: write FIELD or FIELD:NAME", spec)
+		return Field{}, errcode.Errorf("%q has several colons", spec).WithFix("write FIELD or FIELD:NAME")
 	}
 	name = cmp.Or(name, strings.ReplaceAll(path, ".", "_"))
 	i := slices.IndexFunc(paths, func(p string) bool { return p == path || strings.HasSuffix(p, "."+path) })
 	if i < 0 {
-		return Field{}, fmt.Errorf("unknown field %q; fix: use op, ts_ms or one of %s", path, strings.Join(paths[1:], ", "))
+		return Field{}, errcode.Errorf("unknown field %q", path).WithFixf("use op, ts_ms or one of %s", strings.Join(paths[1:], ", "))
 	}
 	return Field{Kind(i), prefix + name}, nil
 }
@@ -77,7 +78,7 @@ func ParseAll(specs []string, prefix string, reserved ...string) (fields []Field
 			return nil, err
 		}
 		if slices.Contains(taken, field.Name) {
-			return nil, fmt.Errorf("the name %q is already in use; fix: remove the entry, or rename it with FIELD:NAME", field.Name)
+			return nil, errcode.Errorf("the name %q is already in use", field.Name).WithFix("remove the entry, or rename it with FIELD:NAME")
 		}
 		fields, taken = append(fields, field), append(taken, field.Name)
 	}

@@ -27,8 +27,9 @@ var errTooComplex = errors.New("the condition is too long or too deeply nested")
 func Restrict(table, text, sqlMode string) (string, error) {
 	sql, err := render(table, text, strings.Split(sqlMode, ","))
 	if err != nil {
-		return "", errcode.SnapshotConditionNotAllowed.Errorf("condition for %s: %w; fix: use only that table's columns, literals, operators and basic functions, "+
-			"or use snapshot.where in the config file, or set admin.allow_sql_conditions", table, err)
+		return "", errcode.SnapshotConditionNotAllowed.Errorf("condition for %s: %w", table, err).
+			WithFix("use only that table's columns, literals, operators and basic functions, " +
+				"or use snapshot.where in the config file, or set admin.allow_sql_conditions")
 	}
 	return sql, nil
 }

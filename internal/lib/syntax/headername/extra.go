@@ -1,12 +1,12 @@
 package headername
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Limits of a sink's extra headers, which every message repeats (I9: configuration bounds memory).
@@ -27,11 +27,11 @@ var own = slices.Concat(Optional, Reserved, []string{
 func CheckExtra(name, value string) error {
 	switch {
 	case name == "" || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
-		return errors.New("a header's name must be text without control characters; fix: choose another name")
+		return errcode.New("a header's name must be text without control characters").WithFix("choose another name")
 	case slices.Contains(own, name):
-		return fmt.Errorf("%q is one of binlogmq's own headers; fix: choose another name", name)
+		return errcode.Errorf("%q is one of binlogmq's own headers", name).WithFix("choose another name")
 	case !utf8.ValidString(value):
-		return errors.New("the value is not UTF-8; fix: encode it, for example with Base64")
+		return errcode.New("the value is not UTF-8").WithFix("encode it, for example with Base64")
 	}
 	return nil
 }
@@ -39,10 +39,10 @@ func CheckExtra(name, value string) error {
 // CheckExtraSize checks the number and the total size of extra headers.
 func CheckExtraSize(headers map[string]string) error {
 	if len(headers) > MaxExtra {
-		return fmt.Errorf("%d headers, but the limit is %d; fix: remove some", len(headers), MaxExtra)
+		return errcode.Errorf("%d headers, but the limit is %d", len(headers), MaxExtra).WithFix("remove some")
 	}
 	if size := ExtraBytes(headers); size > MaxExtraBytes {
-		return fmt.Errorf("names and values have %d bytes, but the limit is %d; fix: shorten them", size, MaxExtraBytes)
+		return errcode.Errorf("names and values have %d bytes, but the limit is %d", size, MaxExtraBytes).WithFix("shorten them")
 	}
 	return nil
 }

@@ -5,8 +5,6 @@
 package timepattern
 
 import (
-	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Kind lists the fields that the values of a type have.
@@ -67,7 +66,7 @@ const maxLength = 256
 // must keep accepting saved patterns for their replay.
 func Check(text string, kind Kind) error {
 	if utf8.RuneCountInString(text) > maxLength {
-		return fmt.Errorf("the pattern has over %d characters; fix: shorten it", maxLength)
+		return errcode.Errorf("the pattern has over %d characters", maxLength).WithFix("shorten it")
 	}
 	p, err := Parse(text, kind, time.UTC)
 	if err != nil {
@@ -75,7 +74,7 @@ func Check(text string, kind Kind) error {
 	}
 	varies := func(p part) bool { return p.field != literal && p.field != offset }
 	if text != "" && !slices.ContainsFunc(p.parts, varies) {
-		return fmt.Errorf("%q has no field, so every value would become the same text; fix: use Java's letters: %s", text, kind)
+		return errcode.Errorf("%q has no field, so every value would become the same text", text).WithFixf("use Java's letters: %s", kind)
 	}
 	return nil
 }
@@ -91,9 +90,9 @@ func Parse(text string, kind Kind, zone *time.Location) (*Pattern, error) {
 		case slices.Contains(fields, token):
 			field = strings.IndexByte(letters, token[0])
 		case reserved.MatchString(token):
-			return nil, fmt.Errorf("%q is not supported for this type; fix: use %s, and put other text in single quotes", token, kind)
+			return nil, errcode.Errorf("%q is not supported for this type", token).WithFixf("use %s, and put other text in single quotes", kind)
 		case token == "'":
-			return nil, errors.New("a quote is not closed; fix: close it, or write '' for a literal quote")
+			return nil, errcode.New("a quote is not closed").WithFix("close it, or write '' for a literal quote")
 		case token == "''":
 			token = "'"
 		case token[0] == '\'':

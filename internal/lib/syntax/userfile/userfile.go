@@ -46,7 +46,7 @@ func ReadFrom(r io.Reader, name string, limit int64) ([]byte, error) {
 
 // TooLarge returns the error for an input that exceeds limit bytes.
 func TooLarge(name string, limit int64) error {
-	return errcode.ConfigFileTooLarge.Errorf("%s is larger than the limit of %s; fix: check that this is the right file", name, formatSize(limit))
+	return errcode.ConfigFileTooLarge.Errorf("%s is larger than the limit of %s", name, formatSize(limit)).WithFix("check that this is the right file")
 }
 
 func formatSize(n int64) string {

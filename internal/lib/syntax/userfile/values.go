@@ -30,7 +30,8 @@ func CheckValues(name, text string) error {
 		previous = r
 	}
 	if halves > 2*maxValues {
-		return errcode.ConfigFileTooLarge.Errorf("%s exceeds the limit of about %d values and lines; fix: check that this is the right file, or split it", name, maxValues)
+		return errcode.ConfigFileTooLarge.Errorf("%s exceeds the limit of about %d values and lines", name, maxValues).
+			WithFix("check that this is the right file, or split it")
 	}
 	return nil
 }

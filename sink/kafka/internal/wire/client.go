@@ -77,7 +77,7 @@ func (cl *Client) do(ctx context.Context, msg protocol.Message) (protocol.Messag
 		// The broker closes connections that were idle: then, and only then, once more.
 		if !reused || ctx.Err() != nil {
 			if errors.Is(err, io.EOF) && cl.d.Mechanism == nil {
-				err = fmt.Errorf("connection closed (%w); fix: set kafka.sasl if the listener expects SASL", err)
+				err = errcode.Errorf("connection closed (%w)", err).WithFix("set kafka.sasl if the listener expects SASL")
 			}
 			return nil, errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: broker %s: %w", addr, err))
 		}

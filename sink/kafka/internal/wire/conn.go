@@ -77,7 +77,8 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
 	}
 	raw, err := connect(ctx, "tcp", addr)
 	if err != nil {
-		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w; fix: %s", addr, err, d.fix(addr, "check that the broker is running and reachable at this address"))
+		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w", addr, err).
+			WithFix(d.fix(addr, "check that the broker is running and reachable at this address"))
 	}
 	raw = rawsock.Wrap(raw)
 	c := &Conn{Conn: raw, Addr: addr, clientID: d.ClientID, timeout: d.RequestTimeout}
@@ -107,7 +108,7 @@ func (d *Dialer) handshake(ctx context.Context, c *Conn) error {
 	if t, ok := c.Conn.(*tls.Conn); ok {
 		if err := t.HandshakeContext(ctx); err != nil {
 			fix := credential.NegotiationFix(err.Error(), "kafka.tls", d.fix(c.Addr, "check kafka.tls, and that the listener uses TLS"))
-			return errcode.KafkaTLS.Errorf("kafka: TLS with broker %s failed: %w; fix: %s", c.Addr, err, fix)
+			return errcode.KafkaTLS.Errorf("kafka: TLS with broker %s failed: %w", c.Addr, err).WithFix(fix)
 		}
 	}
 	// Version 0 is what every broker answers, whatever it is.
@@ -117,7 +118,7 @@ func (d *Dialer) handshake(ctx context.Context, c *Conn) error {
 		if d.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
 			fix = "set kafka.tls if the listener expects TLS"
 		}
-		err = fmt.Errorf("%w; fix: %s", err, d.fix(c.Addr, fix))
+		err = errcode.Errorf("%w", err).WithFix(d.fix(c.Addr, fix))
 		return errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: handshake with broker %s failed: %w", c.Addr, err))
 	}
 	res := m.(*apiversions.Response)
@@ -245,10 +246,10 @@ func (c *Conn) ReadFrame(buf []byte) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if head[0] == 0x15 && head[1] == 3 { // a TLS alert
-		return nil, errcode.KafkaTLS.Errorf("the listener at %s expects TLS; fix: set kafka.tls", c.Addr)
+		return nil, errcode.KafkaTLS.Errorf("the listener at %s expects TLS", c.Addr).WithFix("set kafka.tls")
 	}
 	if n < 4 || n > maxResponse {
-		return nil, errcode.KafkaUnreachable.Errorf("%s does not speak the Kafka protocol (first bytes %q); fix: check the port and kafka.tls", c.Addr, head[:])
+		return nil, errcode.KafkaUnreachable.Errorf("%s does not speak the Kafka protocol (first bytes %q)", c.Addr, head[:]).WithFix("check the port and kafka.tls")
 	}
 	size := 4 + int(n)
 	buf = append(buf[:0], head[:]...)

@@ -74,28 +74,23 @@ type AuthError struct {
 	Err    error
 }
 
-func (e *AuthError) Error() string {
-	return errcode.KafkaAuthentication.Prefix(fmt.Sprintf("kafka: authentication failed at broker %s: %v; fix: check the mechanism, user and password or token in kafka.sasl, and that the listener uses SASL", e.Broker, e.Err))
+func (e *AuthError) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the cause, with the code and the fix.
+func (e *AuthError) Unwrap() error {
+	return errcode.KafkaAuthentication.Errorf("kafka: authentication failed at broker %s: %w", e.Broker, e.Err)
 }
-
-// ErrorCode returns the stable code of the error.
-func (e *AuthError) ErrorCode() string { return string(errcode.KafkaAuthentication) }
-
-// Unwrap returns the cause.
-func (e *AuthError) Unwrap() error { return e.Err }
 
 // unsupported returns the permanent error for a broker that lacks an API or its versions.
 func unsupported(cause error, remedy string) error {
-	return &DeliveryError{Code: string(errcode.KafkaUnsupportedBroker), Err: cause, Remedy: remedy}
+	return &DeliveryError{Code: errcode.KafkaUnsupportedBroker, Err: cause, Fix: remedy}
 }
 
 // DeliveryError stops a sink, because continuing could lose or duplicate messages.
 type DeliveryError struct {
+	errcode.Message
 	Topic     string // "" if the error concerns no single topic
 	Partition int32
-	Err       error
-	Remedy    string
-	Code      string // see docs/reference/errors.md
 }
 
 func (e *DeliveryError) Error() string {
@@ -103,14 +98,8 @@ func (e *DeliveryError) Error() string {
 	if e.Topic != "" {
 		where = fmt.Sprintf(", topic %s partition %d", e.Topic, e.Partition)
 	}
-	return errcode.Code(e.Code).Prefix(errcode.Message{Problem: fmt.Sprintf("kafka: %v%s", e.Err, where), Fix: e.Remedy}.String())
+	return e.Code.Prefix(errcode.Join("kafka: "+e.Detail()+where, e.Fix))
 }
-
-// ErrorCode returns the stable code of the error.
-func (e *DeliveryError) ErrorCode() string { return e.Code }
-
-// Unwrap returns the cause.
-func (e *DeliveryError) Unwrap() error { return e.Err }
 
 // Permanent reports that retrying does not help.
 func (e *DeliveryError) Permanent() bool { return true }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/segmentio/kafka-go/protocol/describeconfigs"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -98,8 +99,8 @@ func (l *PartitionLog) Fetch(offset int64, maxBytes int32) ([]BatchHeader, error
 			}
 		}
 		if attempt >= gapAttempts && time.Since(begin) >= l.c.timeout {
-			return nil, &Error{CodeRequestTimedOut, fmt.Sprintf("no records at offset %d, below the high watermark %d; "+
-				"fix: with tiered storage, raise the brokers' remote.fetch.max.wait.ms; on a compacted topic, grant DescribeConfigs", offset, l.high)}
+			gap := &Error{CodeRequestTimedOut, fmt.Sprintf("no records at offset %d, below the high watermark %d", offset, l.high)}
+			return nil, errcode.Errorf("%w", gap).WithFix("with tiered storage, raise the brokers' remote.fetch.max.wait.ms; on a compacted topic, grant DescribeConfigs")
 		}
 		if err := retry.Sleep(l.ctx, backoff.Next()); err != nil {
 			return nil, err

@@ -63,6 +63,6 @@ func (c *Conn) AwaitReplicas(ctx context.Context, ids []PartitionID) error {
 
 // Unreplicated explains the wait for a partition whose high watermark stays below its leader's log end.
 func Unreplicated(id PartitionID) error {
-	return errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s partition %d: earlier messages are waiting for their replicas; "+
-		"fix: start the missing brokers and controllers; the sink then continues by itself", id.Topic, id.Partition)
+	return errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s partition %d: earlier messages are waiting for their replicas", id.Topic, id.Partition).
+		WithFix("start the missing brokers and controllers; the sink then continues by itself")
 }
