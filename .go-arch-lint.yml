@@ -12,6 +12,7 @@ components:
   programs: { in: [., cmd/**, examples/**] }
   app: { in: app/** }
   engine: { in: engine/** }
+  optional: { in: [engine/awsiam, engine/pulsarclient] }
 
   control: { in: control/** }
   factory: { in: control/factory }
@@ -40,8 +41,10 @@ components:
 commonComponents: [lib, value]
 
 # The engine and the control layer reach kinds of sinks, codecs and state stores only through the factory.
+# Only programs import the optional packages, which register themselves.
 deps:
-  programs: { mayDependOn: [app, engine, client, server, meta, config, admin] }
+  programs: { mayDependOn: [app, engine, optional, client, server, meta, config, admin] }
+  optional: { mayDependOn: [factory, sink, sinkKinds, config] }
   app: { mayDependOn: [app, engine, control, factory, mirrorRules, bridge, encoder, connector, sink, sinkKinds, meta, metaKinds, config, admin] }
   engine: { mayDependOn: [engine, control, factory, mirrorRules, bridge, encoder, server, codec, connector, sink, meta, store, config, admin] }
   control: { mayDependOn: [control, factory, mirrorRules, bridge, encoder, server, codec, connector, sink, meta, store, config, admin] }

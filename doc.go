@@ -8,6 +8,7 @@
 //     change, and New and Run do what the binlogmq command does.
 //
 // Packages event, server and client are supported too, as are the types that these five expose.
+// So are engine/awsiam and engine/pulsarclient, which a program imports for aws_iam and producer: client.
 // The other packages are the engine's parts, and may change in any release.
 //
 // The examples directory has complete programs, and cmd/binlogmq is the command.

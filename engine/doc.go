@@ -13,5 +13,9 @@
 // keep running, and [Engine.Status] shows the error. An error that stops one has a code, such as
 // SOURCE_LOGIN_FAILED, which docs/reference/errors.md explains.
 //
+// Two settings need an import, so that other programs do not link their libraries: aws_iam needs
+// [github.com/binlogmq/binlogmq/engine/awsiam], and Pulsar's producer: client needs
+// [github.com/binlogmq/binlogmq/engine/pulsarclient]. Without it, [New] returns an error that names it.
+//
 // The repository's examples directory has a complete program for each way.
 package engine

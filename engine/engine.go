@@ -134,6 +134,9 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 	if err != nil {
 		return nil, err
 	}
+	if err := factory.CheckImports(cfg); err != nil {
+		return nil, err
+	}
 	if opts.Once && !slices.ContainsFunc(cfg.Destinations, func(d config.Destination) bool { return len(d.Sinks) > 0 }) {
 		return nil, errcode.EngineIncomplete.New("no destination has a sink to publish to").WithFix("add a sink, or run without --once")
 	}

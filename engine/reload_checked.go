@@ -31,6 +31,9 @@ func (e *Engine) prepareReload(ctx context.Context, request admin.ReloadRequest)
 	if err != nil {
 		return nil, err
 	}
+	if err := factory.CheckImports(cfg); err != nil {
+		return nil, err
+	}
 	plan, err := e.planReload(ctx, cfg, request)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,8 @@ import (
 	_ "time/tzdata" // small images have no zone files, and others lack older names such as Asia/Calcutta
 
 	"github.com/binlogmq/binlogmq/app/cli"
+	_ "github.com/binlogmq/binlogmq/engine/awsiam"
+	_ "github.com/binlogmq/binlogmq/engine/pulsarclient"
 )
 
 // version is set by the linker.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/lib/auth/awsiam"
 	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/lib/auth/oauth"
 )
@@ -24,7 +23,7 @@ func secretFile(key, path string) (credential.Source, error) {
 // mysqlPassword returns nil if the section has a fixed password.
 func mysqlPassword(section, user, file string, iam *config.AWSIAM) (func(context.Context, string) (string, error), error) {
 	if iam != nil {
-		signer := newSigner(iam)
+		signer := NewAWSSigner(iam)
 		return func(ctx context.Context, address string) (string, error) { return signer.RDSToken(ctx, address, user) }, nil
 	}
 	read, err := secretFile(section+".password_file", file)
@@ -50,7 +49,7 @@ func kafkaSecret(k *config.Kafka) (credential.Source, error) {
 	case s == nil:
 		return nil, nil
 	case s.AWSIAM != nil:
-		signer := newSigner(s.AWSIAM)
+		signer := NewAWSSigner(s.AWSIAM)
 		return func(ctx context.Context) (string, error) { return signer.MSKToken(ctx, k.Brokers[0]) }, nil
 	case s.PasswordFile != "":
 		return secretFile("kafka.sasl.password_file", s.PasswordFile)
@@ -89,8 +88,4 @@ func oauthToken(section string, o *config.OAuth) (credential.Source, error) {
 		return nil, err
 	}
 	return client.Token, nil
-}
-
-func newSigner(a *config.AWSIAM) *awsiam.Signer {
-	return &awsiam.Signer{Region: a.Region, Profile: a.Profile, RoleARN: a.RoleARN}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/base64"
 
-	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/binlogmq/binlogmq/sink"
@@ -103,8 +102,8 @@ type entry struct {
 	size int64 // payload bytes, as counted by the gate
 	wire int   // bytes of the entry that grow with the message; see wireSize
 
-	message *pulsarclient.ProducerMessage // filled by the client's prepare
-	encoded wire.Message                  // filled by our own producer's prepare
+	message any          // filled by the client's prepare
+	encoded wire.Message // filled by our own producer's prepare
 }
 
 // wireSize returns the size of a message's metadata and payload as the broker

@@ -4,16 +4,18 @@ package pulsar
 
 import (
 	"bytes"
-	"context"
 	"runtime"
 	"strconv"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
+	clientbackoff "github.com/apache/pulsar-client-go/pulsar/backoff"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -88,8 +90,14 @@ func BenchmarkBareClient(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer back.close()
-	c := back.(*client)
-	p, err := c.c.CreateProducer(c.options(broker.Topic(), o.producerName()))
+	var pending sync.WaitGroup
+	backoff := func() Backoff { return clientbackoff.NewDefaultBackoff() }
+	p, err := back.(*client).c.NewProducer(broker.Topic(), backoff, func(_ int64, _ wire.Position, _ bool, err error) {
+		if err != nil {
+			b.Error(err)
+		}
+		pending.Done()
+	})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -100,16 +108,11 @@ func BenchmarkBareClient(b *testing.B) {
 		for range n {
 			id := next << subIndexBits
 			next++
-			p.SendAsync(context.Background(), &pulsarclient.ProducerMessage{Key: "12345678", Payload: value, SequenceID: &id, EventTime: time.UnixMilli(1_700_000_000_000),
-				Properties: map[string]string{"seq": strconv.FormatInt(next, 10)}}, func(_ pulsarclient.MessageID, _ *pulsarclient.ProducerMessage, err error) {
-				if err != nil {
-					b.Error(err)
-				}
-			})
+			pending.Add(1)
+			p.Send(&pulsarclient.ProducerMessage{Key: "12345678", Payload: value, SequenceID: &id, EventTime: time.UnixMilli(1_700_000_000_000),
+				Properties: map[string]string{"seq": strconv.FormatInt(next, 10)}})
 		}
-		if err := p.FlushWithCtx(within(b)); err != nil {
-			b.Fatal(err)
-		}
+		pending.Wait()
 	}
 	for b.Loop() {
 		const warm, n = 20_000, 200_000

@@ -2,18 +2,12 @@ package pulsar
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
-	"github.com/apache/pulsar-client-go/pulsar/auth"
-	clientbackoff "github.com/apache/pulsar-client-go/pulsar/backoff"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -22,24 +16,21 @@ import (
 )
 
 const (
-	operationTimeout  = 10 * time.Second
-	keepAliveInterval = 15 * time.Second
+	operationTimeout = 10 * time.Second
 
 	drainQuiet = 500 * time.Millisecond // without receipts: none is to be expected
 	drainMost  = 5 * time.Second
 )
 
-// client is the pulsar-client-go backend. The library's calls take no context,
+// client is the backend that uses [Library]. The library's calls take no context,
 // so each runs in a goroutine that close waits for. The library hides the
 // broker's progress, the topic's current producer and the reason why a topic is
 // missing, so these are queried over the wire protocol.
 type client struct {
 	inspector
-	s   *Sink
-	opt *Options
-	c   pulsarclient.Client
-	log *clientLog
-	wg  sync.WaitGroup
+	s  *Sink
+	c  LibraryClient
+	wg sync.WaitGroup
 
 	begun    time.Time
 	answered atomic.Int64 // when a message was last done, since begun
@@ -52,38 +43,12 @@ func newClient(s *Sink) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	log := newClientLog(o.Logger)
-	co := pulsarclient.ClientOptions{
-		URL:                o.URL,
-		ConnectionTimeout:  o.timeout(),
-		OperationTimeout:   o.timeout(),
-		KeepAliveInterval:  keepAliveInterval,
-		MemoryLimitBytes:   -1, // the gate limits memory
-		Logger:             log,
-		MetricsCardinality: pulsarclient.MetricsCardinalityNone,
-		MetricsRegisterer:  prometheus.NewRegistry(), // its own metrics stay out of ours
-	}
-	if strings.HasPrefix(o.URL, "pulsar+ssl://") {
-		// Pass a prebuilt configuration, because the client hangs on an unreadable
-		// file.
-		co.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12}
-		if o.TLSConfig != nil {
-			co.TLSConfig = o.TLSConfig.Clone()
-		}
-	}
-	switch {
-	case o.tokens() != nil:
-		co.Authentication = lazyProvider{auth.NewAuthenticationTokenFromSupplier(o.supplyToken)}
-	case co.TLSConfig != nil && len(co.TLSConfig.Certificates) > 0:
-		cert := co.TLSConfig.Certificates[0]
-		co.Authentication = pulsarclient.NewAuthenticationFromTLSCertSupplier(func() (*tls.Certificate, error) { return &cert, nil })
-	}
-	c, err := pulsarclient.NewClient(co)
+	c, err := Library.NewClient(LibraryOptions{Options: o, Name: o.producerName(), Tokens: o.tokens(), Timeout: o.timeout(), TokenTimeout: operationTimeout, MaxPending: laneMessages})
 	if err != nil {
 		wireClient.Close()
 		return nil, errcode.PulsarOptions.Errorf("pulsar: %s: %w", o.URL, err)
 	}
-	return &client{s: s, opt: o, c: c, inspector: inspector{wireClient, o.producerName()}, log: log, begun: time.Now()}, nil
+	return &client{s: s, c: c, inspector: inspector{wireClient, o.producerName()}, begun: time.Now()}, nil
 }
 
 // call runs f and returns its result, or ctx's error when that ends first; then
@@ -102,57 +67,7 @@ func call[T any](ctx context.Context, wg *sync.WaitGroup, f func() (T, error), d
 	return v, err
 }
 
-// prepare implements backend. One string holds the key and all header values.
-func (c *client) prepare(e *entry) {
-	m, pm := e.m, new(pulsarclient.ProducerMessage)
-	e.message = pm
-	n := len(m.Key)
-	for i := range m.Headers {
-		n += len(m.Headers[i].Value)
-	}
-	var b strings.Builder
-	b.Grow(n)
-	b.Write(m.Key)
-	for i := range m.Headers {
-		b.Write(m.Headers[i].Value)
-	}
-	text := b.String()
-	pm.Key = text[:len(m.Key)]
-	if len(m.Headers) > 0 {
-		pm.Properties = make(map[string]string, len(m.Headers))
-		at := len(m.Key)
-		for i := range m.Headers {
-			next := at + len(m.Headers[i].Value)
-			pm.Properties[m.Headers[i].Name] = text[at:next]
-			at = next
-		}
-	}
-	if m.Value != nil { // a nil payload is sent as null value: a tombstone
-		// The client reads the payload after send has returned, maybe after the message is
-		// done with an error and its buffer used for another.
-		pm.Payload = append(make([]byte, 0, len(m.Value)), m.Value...)
-	}
-	if m.Time > 0 {
-		pm.EventTime = time.UnixMilli(m.Time)
-	}
-	pm.SequenceID = &e.id
-}
-
-func (c *client) options(topic, name string) pulsarclient.ProducerOptions {
-	return pulsarclient.ProducerOptions{
-		Topic:                           topic,
-		Name:                            name,
-		DisableBatching:                 true, // the broker judges an entry by its first id only
-		SendTimeout:                     -1,   // a timeout would fail messages that may still be stored; the watchdog decides
-		MaxPendingMessages:              laneMessages,
-		CompressionType:                 compressions[c.opt.Compression],
-		CompressionLevel:                pulsarclient.Faster,
-		PartitionsAutoDiscoveryInterval: 1000 * time.Hour, // cannot be disabled, and does not apply to a single partition
-		// I8: Other modes would let a stale process with the same name write
-		// concurrently.
-		ProducerAccessMode: pulsarclient.ProducerAccessModeExclusive,
-	}
-}
+func (c *client) prepare(e *entry) { e.message = Library.NewMessage(e.m, &e.id) }
 
 func (c *client) open(ctx context.Context, topic string, r receiver) (producer, int64, error) {
 	// The topic is taken over as the other backend does it, and given to the client.
@@ -165,65 +80,24 @@ func (c *client) open(ctx context.Context, topic string, r receiver) (producer, 
 	first.Close()
 	cp := &clientProducer{c: c, topic: topic, r: r, gone: make(chan struct{}), closed: make(chan struct{}), idle: make(chan struct{}, 1)}
 	cp.confirmed.Store(-1)
-	o := c.options(topic, c.opt.producerName())
-	o.BackOffPolicyFunc = cp.reconnecting
 	p, err := call(ctx, &c.wg,
-		func() (pulsarclient.Producer, error) { return c.c.CreateProducer(o) },
-		func(p pulsarclient.Producer) {
+		func() (LibraryProducer, error) { return c.c.NewProducer(topic, cp.reconnecting, cp.done) },
+		func(p LibraryProducer) {
 			cp.p = p
 			cp.close()
 		})
 	if err != nil {
-		return nil, 0, err // p is a typed nil then
+		return nil, 0, err
 	}
 	cp.p = p
-	cp.callback = func(id pulsarclient.MessageID, pm *pulsarclient.ProducerMessage, err error) {
-		cp.pending.Add(-1)
-		c.answered.Store(int64(time.Since(c.begun)))
-		if err == nil {
-			cp.confirmed.Store(*pm.SequenceID)
-			if id != nil {
-				wireReceiver{r}.StoredAt(wire.Position{Ledger: id.LedgerID(), Entry: id.EntryID()})
-			}
-		} else {
-			cp.connects(false) // it has closed itself
-			if cause := cp.refusal.Load(); cause != nil && errors.Is(err, pulsarclient.ErrProducerClosed) {
-				err = fmt.Errorf("%w, after %s", err, *cause)
-			}
-		}
-		r.receipt(*pm.SequenceID, err == nil && isDuplicate(id), err)
-	}
 	return cp, last, nil
 }
 
-// isDuplicate reports whether a receipt has no entry (-1:-1).
-func isDuplicate(id pulsarclient.MessageID) bool {
-	return id != nil && id.LedgerID() == -1 && id.EntryID() == -1
-}
-
 func (c *client) deduplicates(ctx context.Context, topic string) (bool, error) {
-	return call(ctx, &c.wg, func() (bool, error) {
-		o := c.options(topic, c.opt.producerName())
-		o.ProducerAccessMode = pulsarclient.ProducerAccessModeShared // other sinks test here too
-		p, err := c.c.CreateProducer(o)
-		if err != nil {
-			return false, err
-		}
-		defer p.Close()
-		ctx, cancel := context.WithTimeout(ctx, c.opt.timeout())
-		defer cancel()
-		id := time.Now().UnixMilli() // rises over restarts; if not, both are duplicates
-		var second pulsarclient.MessageID
-		for range 2 {
-			if second, err = p.Send(ctx, &pulsarclient.ProducerMessage{Payload: []byte("binlogmq"), SequenceID: &id}); err != nil {
-				return false, err
-			}
-		}
-		return isDuplicate(second), nil
-	}, nil)
+	return call(ctx, &c.wg, func() (bool, error) { return c.c.Deduplicates(ctx, topic) }, nil)
 }
 
-func (c *client) lastError() string { return c.log.last() }
+func (c *client) lastError() string { return c.c.LastError() }
 
 func (c *client) close() {
 	c.wg.Wait()
@@ -234,9 +108,8 @@ func (c *client) close() {
 type clientProducer struct {
 	c         *client
 	topic     string
-	p         pulsarclient.Producer
+	p         LibraryProducer
 	r         receiver
-	callback  func(pulsarclient.MessageID, *pulsarclient.ProducerMessage, error)
 	confirmed atomic.Int64
 	pending   atomic.Int64           // messages that are not done
 	refusal   atomic.Pointer[string] // why the client closes itself; it reports that only to pending messages
@@ -249,6 +122,22 @@ type clientProducer struct {
 	mu         sync.Mutex
 	connecting bool
 	idle       chan struct{} // holds one when a link was made or given up
+}
+
+// done is the producer's [Receipt].
+func (p *clientProducer) done(id int64, at wire.Position, duplicate bool, err error) {
+	p.pending.Add(-1)
+	p.c.answered.Store(int64(time.Since(p.c.begun)))
+	if err == nil {
+		p.confirmed.Store(id)
+		wireReceiver{p.r}.StoredAt(at)
+	} else {
+		p.connects(false) // it has closed itself
+		if cause := p.refusal.Load(); cause != nil && errors.Is(err, Library.ErrClosed) {
+			err = fmt.Errorf("%w, after %s", err, *cause)
+		}
+	}
+	p.r.receipt(id, duplicate, err)
 }
 
 // connects notes that the client begins to make a link, or has ended that.
@@ -270,7 +159,7 @@ func (p *clientProducer) connects(now bool) {
 }
 
 // reconnecting is called by the client when a link is lost, before it makes a new one and sends again.
-func (p *clientProducer) reconnecting() clientbackoff.Policy {
+func (p *clientProducer) reconnecting() Backoff {
 	p.resume()
 	return &reconnect{p: p, b: newBackoff()}
 }
@@ -320,7 +209,7 @@ func (p *clientProducer) awaitRecovery() {
 			<-p.gone
 			return
 		case ctx.Err() == nil:
-			p.c.log.Warn(err) // lets the watchdog report the cause
+			p.c.c.Warn(err) // lets the watchdog report the cause
 		}
 		if wait.Wait(ctx) != nil {
 			return
@@ -350,7 +239,7 @@ func (p *clientProducer) expect(id int64) { p.confirmed.Store(id) }
 func (p *clientProducer) send(e *entry) {
 	defer func() {
 		// A producer that closes itself (fenced, topic gone) closes a channel that
-		// SendAsync may be about to write to.
+		// Send may be about to write to.
 		if r := recover(); r != nil {
 			p.pending.Add(-1)
 			p.connects(false)
@@ -358,7 +247,7 @@ func (p *clientProducer) send(e *entry) {
 		}
 	}()
 	p.pending.Add(1)
-	p.p.SendAsync(context.Background(), e.message, p.callback)
+	p.p.Send(e.message)
 }
 
 // drain waits for receipts of in-flight messages while they keep arriving. If

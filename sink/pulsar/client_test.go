@@ -5,14 +5,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
-
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
 // closing is a producer of the client's that only closes.
 type closing struct {
-	pulsarclient.Producer
+	LibraryProducer
 	at time.Time
 }
 

@@ -33,7 +33,7 @@
 //
 // The built-in producer (package wire) and pulsar-client-go use the same names
 // and IDs, so a sink can switch between them. Unused producers are closed and
-// reopened on demand.
+// reopened on demand. Package engine/pulsarclient has the calls to that library; see [Library].
 //
 // The caller chooses partitions. A non-partitioned topic counts as one partition,
 // numbered 0 or -1. Partition counts are fixed until the next Restore.

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
-
 	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -158,15 +156,16 @@ func isNotReady(err error) bool { return strings.Contains(err.Error(), "ServiceN
 
 func isQuotaFull(text string) bool { return strings.Contains(text, "QuotaExceeded") }
 
-// isFinalRejection reports a send error after which pulsar-client-go never
+// IsFinalRejection reports a send error after which pulsar-client-go never
 // calls back (see its connection.handleSendError).
-func isFinalRejection(said string) bool {
+func IsFinalRejection(said string) bool {
 	return strings.Contains(said, "NotAllowedError") || strings.Contains(said, "TopicTerminatedError")
 }
 
 // isMissing reports that a topic does not exist and was not auto-created.
+// The errors of both producers name that code of the protocol.
 func isMissing(err error) bool {
-	return errors.Is(err, pulsarclient.ErrTopicNotfound) || err != nil && strings.Contains(err.Error(), "TopicNotFound")
+	return err != nil && strings.Contains(err.Error(), "TopicNotFound")
 }
 
 // isReadDenied reports that permissions or policies forbid reading a topic.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
+
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -209,7 +211,7 @@ func (p *fakeProducer) run() {
 			duplicate = true
 		default:
 			p.t.last = e.id
-			pm := e.message
+			pm := e.message.(*pulsarclient.ProducerMessage)
 			s := sinktest.Stored{Value: pm.Payload}
 			if pm.Key != "" {
 				s.Key = []byte(pm.Key)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
+	clientlog "github.com/apache/pulsar-client-go/pulsar/log"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
@@ -126,7 +127,7 @@ func keep(t testing.TB, b *testenv.PulsarBroker, namespace string, create bool) 
 
 func testClient(t testing.TB, b *testenv.PulsarBroker) pulsarclient.Client {
 	t.Helper()
-	c, err := pulsarclient.NewClient(pulsarclient.ClientOptions{URL: b.URL, Logger: newClientLog(discard), MetricsRegisterer: prometheus.NewRegistry()})
+	c, err := pulsarclient.NewClient(pulsarclient.ClientOptions{URL: b.URL, Logger: clientlog.DefaultNopLogger(), MetricsRegisterer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}

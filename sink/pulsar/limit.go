@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 
-	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
-
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/sink"
@@ -120,5 +118,5 @@ func (s *Sink) topicLimit(ctx context.Context, name topicName) int {
 // isTooLarge reports that the broker or the client rejected a message for its
 // size.
 func isTooLarge(err error) bool {
-	return wire.Refused(err) || errors.Is(err, pulsarclient.ErrMessageTooLarge)
+	return wire.Refused(err) || errors.Is(err, Library.ErrTooLarge)
 }

@@ -6,8 +6,6 @@ import (
 	"crypto/tls"
 	"time"
 
-	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
-
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -67,11 +65,6 @@ type Options struct {
 	requestTimeout time.Duration
 }
 
-var compressions = map[string]pulsarclient.CompressionType{
-	"none": pulsarclient.NoCompression, "lz4": pulsarclient.LZ4, "zlib": pulsarclient.ZLib,
-	"zstd": pulsarclient.ZSTD, "snappy": pulsarclient.SNAPPY,
-}
-
 // derive sets the values that follow from others. Afterwards, Hold is nil if the sink holds no messages.
 func (o *Options) derive() {
 	o.Hold = o.HoldLimits()
@@ -81,8 +74,8 @@ func (o *Options) derive() {
 		}
 	}
 	o.MarkerNamespace = cmp.Or(o.MarkerNamespace, defaultNamespace)
-	if o.Compression == "zlib" {
-		o.Producer = ProducerWire // the client compresses empty tombstones, which Python consumers discard
+	if !UsesLibrary(&o.Pulsar) {
+		o.Producer = ProducerWire
 	}
 	o.maxMessages = cmp.Or(o.maxMessages, maxMessages)
 }

@@ -134,7 +134,7 @@ func (n *session) checkStall(now time.Time, l *lane) {
 	}
 	n.probeTopic(l.topic)
 	switch alive := n.aliveSince.Load(); {
-	case stalled >= min(timeout, rejectionGrace) && isFinalRejection(cause):
+	case stalled >= min(timeout, rejectionGrace) && IsFinalRejection(cause):
 		if sent > 1 {
 			n.sink.tracker.markSuspect(l.state, e.id) // later messages may be stored
 		}

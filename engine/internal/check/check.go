@@ -49,6 +49,9 @@ func All(ctx context.Context, cfg *config.Config, opts Options) []Finding {
 			return c.findings
 		}
 	}
+	if c.failed(factory.CheckImports(cfg)) {
+		return c.findings
+	}
 	c.cfg, c.log = cfg, cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	c.server = server.New(server.Options{})
 	defer func() { _ = c.server.Stop(context.WithoutCancel(ctx)) }() // it has no cursors to save

@@ -1,4 +1,4 @@
-package pulsar
+package pulsarclient
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"time"
 
 	clientlog "github.com/apache/pulsar-client-go/pulsar/log"
+
+	"github.com/binlogmq/binlogmq/sink/pulsar"
 )
 
 // lastErrorTTL is how long a warning may serve to explain an error.
@@ -32,7 +34,8 @@ type errorMemory struct {
 
 func newClientLog(l *slog.Logger) *clientLog { return &clientLog{log: l, memory: &errorMemory{}} }
 
-func (l *clientLog) last() string {
+// LastError returns the last warning, if it is recent.
+func (l *clientLog) LastError() string {
 	l.memory.mu.Lock()
 	defer l.memory.mu.Unlock()
 	if time.Since(l.memory.at) > lastErrorTTL {
@@ -48,7 +51,7 @@ func (l *clientLog) record(warn bool, text string) {
 	if warn {
 		l.memory.mu.Lock()
 		// Do not let follow-up errors hide a permanent rejection.
-		if !isFinalRejection(l.memory.text) || time.Since(l.memory.at) > lastErrorTTL {
+		if !pulsar.IsFinalRejection(l.memory.text) || time.Since(l.memory.at) > lastErrorTTL {
 			l.memory.text, l.memory.at = text, time.Now()
 		}
 		l.memory.mu.Unlock()

@@ -1,5 +1,8 @@
-// Package awsiam signs IAM login tokens for Amazon RDS and MSK. It is the only
-// package that imports the AWS SDK.
+// Package awsiam adds the aws_iam logins for Amazon RDS and MSK to a program. Import it for that side effect:
+//
+//	import _ "github.com/binlogmq/binlogmq/engine/awsiam"
+//
+// It is the only package that links the AWS SDK.
 package awsiam
 
 import (
@@ -12,25 +15,27 @@ import (
 
 	msk "github.com/aws/aws-msk-iam-sasl-signer-go/signer"
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/config"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	rds "github.com/aws/aws-sdk-go-v2/feature/rds/auth"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
 
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // renewBefore keeps a token from being signed with keys that are about to expire.
 const renewBefore = 5 * time.Minute
 
-// Signer signs tokens with credentials from the SDK's default chain. All fields
-// are optional. It is safe for concurrent use.
-type Signer struct {
-	Region  string // default: from the server's host name, then from the environment
-	Profile string
-	RoleARN string // a role to assume
+func init() {
+	factory.NewAWSSigner = func(a *config.AWSIAM) factory.AWSSigner { return &signer{AWSIAM: *a} }
+}
 
+// signer signs tokens with credentials from the SDK's default chain. It is safe for concurrent use.
+type signer struct {
+	config.AWSIAM
 	last atomic.Pointer[identity]
 }
 
@@ -42,8 +47,7 @@ type identity struct {
 // Retrieve implements aws.CredentialsProvider.
 func (i *identity) Retrieve(context.Context) (aws.Credentials, error) { return i.keys, nil }
 
-// RDSToken returns a password for user at address, which is host:port.
-func (s *Signer) RDSToken(ctx context.Context, address, user string) (string, error) {
+func (s *signer) RDSToken(ctx context.Context, address, user string) (string, error) {
 	id, err := s.identity(ctx, address)
 	if err != nil {
 		return "", err
@@ -52,8 +56,7 @@ func (s *Signer) RDSToken(ctx context.Context, address, user string) (string, er
 	return token, errcode.ConfigAWSCredentials.Wrap(err)
 }
 
-// MSKToken returns an OAUTHBEARER token for the cluster of broker.
-func (s *Signer) MSKToken(ctx context.Context, broker string) (string, error) {
+func (s *signer) MSKToken(ctx context.Context, broker string) (string, error) {
 	id, err := s.identity(ctx, broker)
 	if err != nil {
 		return "", err
@@ -64,12 +67,12 @@ func (s *Signer) MSKToken(ctx context.Context, broker string) (string, error) {
 
 // identity caches only temporary keys, which cost a network request. Others are
 // loaded each time, so that a rotated credentials file takes effect.
-func (s *Signer) identity(ctx context.Context, address string) (*identity, error) {
+func (s *signer) identity(ctx context.Context, address string) (*identity, error) {
 	region := cmp.Or(s.Region, regionOf(address))
 	if id := s.last.Load(); id != nil && id.keys.CanExpire && time.Until(id.keys.Expires) > renewBefore {
 		return &identity{id.keys, cmp.Or(region, id.region)}, nil
 	}
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithSharedConfigProfile(s.Profile), config.WithLogger(logging.Nop{}))
+	cfg, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(region), awsconfig.WithSharedConfigProfile(s.Profile), awsconfig.WithLogger(logging.Nop{}))
 	if err != nil {
 		return nil, errcode.ConfigAWSCredentials.Errorf("cannot load the AWS configuration: %w", err).WithFix("check aws_iam.profile and the AWS_* variables")
 	}
