@@ -46,8 +46,7 @@ func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner
 // fillKeylessTables requests the rows that a mirror cannot find by comparing. It needs the broker,
 // so each sink does it for itself, before its first message.
 func (r *sinkRunner) fillKeylessTables(ctx context.Context) error {
-	source, hasTables := r.pipeline.source.(*connector.Connector) // a simulated one has none
-	if !hasTables || !r.cfg.Mirror {
+	if !r.cfg.Mirror {
 		return nil
 	}
 	settings := r.pipeline.settings.Load()
@@ -57,7 +56,7 @@ func (r *sinkRunner) fillKeylessTables(ctx context.Context) error {
 	if err != nil || !edit.MayFill() {
 		return err
 	}
-	tables, err := source.CapturedTables(ctx)
+	tables, err := r.pipeline.source.CapturedTables(ctx)
 	if err != nil {
 		return err
 	}

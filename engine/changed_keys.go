@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 )
@@ -13,8 +12,7 @@ import (
 // record is saved before a cursor passes its event).
 func (r *sinkRunner) recordChangedKeys(ctx context.Context) error {
 	p := r.pipeline
-	source, hasCatalog := p.source.(*connector.Connector)
-	if !hasCatalog || r.cfg.File != nil {
+	if r.cfg.File != nil {
 		return nil
 	}
 	settings := p.settings.Load()
@@ -24,7 +22,7 @@ func (r *sinkRunner) recordChangedKeys(ctx context.Context) error {
 		if last == nil || !factory.MayChangeKeys(last, r.publisher.Load().Bridge.Recipe()) {
 			return err
 		}
-		events, err := factory.ChangedKeys(ctx, source, settings.global, settings.Destination, r.cfg, saved, last)
+		events, err := factory.ChangedKeys(ctx, p.source, settings.global, settings.Destination, r.cfg, saved, last)
 		if err != nil {
 			return err
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
@@ -12,16 +11,15 @@ import (
 
 // reviewHeldBack records the held-back tables, and which of them have rows from before the reader's start.
 func (p *pipeline) reviewHeldBack(ctx context.Context) error {
-	source, ok := p.source.(*connector.Connector)
-	if !ok || !factory.HasRowRules(p.settings.Load().Destination) {
+	if !factory.HasRowRules(p.settings.Load().Destination) {
 		return nil
 	}
 	if err := p.History.Load(ctx); err != nil {
 		return err
 	}
-	source.FindTemplates(ctx)
+	p.source.FindTemplates(ctx)
 	p.recorder.ReviewCopies() // a first start has found its copies by now
-	return p.recorder.FindRows(ctx, source.TablesWithRows)
+	return p.recorder.FindRows(ctx, p.source.TablesWithRows)
 }
 
 // watchHeldBack calls reviewHeldBack until it succeeds.

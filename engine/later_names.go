@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
@@ -18,21 +17,8 @@ func (p *pipeline) ruleDigest() string { return factory.RuleDigest(p.settings.Lo
 // (I16: no protected value is published under another name). A reader does that itself when it
 // connects, so this scans only after a reload. Without the source, the rows in the ring must wait.
 func (p *pipeline) awaitLaterNames(ctx context.Context) error {
-	source, ok := p.source.(*connector.Connector)
-	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
-	var tries outage.Retry
-	for ok && (source.Status().Connected || p.ring().RingEvents > 0) {
-		err := source.TraceLineage(ctx, p.ring().Position)
-		if ctx.Err() != nil {
-			break
-		}
-		tries.Report(p.Log.With("destination", p.Config.Name), "cannot search the unread binlog for renames; retrying", err)
-		if err == nil {
-			break
-		}
-		_ = backoff.Wait(ctx) // the next attempt notices the end of ctx
-	}
-	return ctx.Err()
+	hasRows := func(int) bool { return p.source.Status().Connected || p.ring().RingEvents > 0 }
+	return p.searchBinlog(ctx, hasRows, func() error { return p.source.TraceLineage(ctx, p.ring().Position) })
 }
 
 // renameSearches is how often findRenames tries a source that the reader can read.
@@ -41,11 +27,17 @@ const renameSearches = 3
 // findRenames is bridge.Options.FindRenames. It waits for an unreachable source, because the sink
 // would otherwise stop for good. If the search itself keeps failing, the rule's error is more useful.
 func (p *pipeline) findRenames(ctx context.Context, from event.Position) error {
-	source, ok := p.source.(*connector.Connector)
+	mayTry := func(failures int) bool { return failures < renameSearches }
+	return p.searchBinlog(ctx, mayTry, func() error { return p.source.FindRenames(ctx, from) })
+}
+
+// searchBinlog repeats a search until it succeeds, or mayTry refuses. It counts only the failures
+// at which the reader was connected.
+func (p *pipeline) searchBinlog(ctx context.Context, mayTry func(failures int) bool, search func() error) error {
 	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
 	var tries outage.Retry
-	for failures := 0; ok && failures < renameSearches; {
-		err := source.FindRenames(ctx, from)
+	for failures := 0; mayTry(failures); {
+		err := search()
 		if ctx.Err() != nil {
 			break
 		}
@@ -53,7 +45,7 @@ func (p *pipeline) findRenames(ctx context.Context, from event.Position) error {
 		if err == nil {
 			break
 		}
-		if source.Status().Connected {
+		if p.source.Status().Connected {
 			failures++
 		}
 		_ = backoff.Wait(ctx) // the next attempt notices the end of ctx

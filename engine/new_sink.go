@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -11,9 +10,6 @@ import (
 
 // noteFirstSinks must precede the start of any sink, or a slow one would look as if it had been added.
 func (p *pipeline) noteFirstSinks() error {
-	if _, hasCatalog := p.source.(*connector.Connector); !hasCatalog { // a simulated source has none
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(p.soft, state.Timeout)
 	defer cancel()
 	return errcode.StateAccess.Wrap(p.With(p.settings.Load().Destination).NoteFirstSinks(ctx, p.matched))
@@ -23,23 +19,19 @@ func (p *pipeline) noteFirstSinks() error {
 // whose default would leak or shift values. The sink keeps its cursor meanwhile.
 func (r *sinkRunner) awaitFirstDecisions(ctx context.Context) error {
 	p := r.pipeline
-	source, hasCatalog := p.source.(*connector.Connector)
-	if !hasCatalog {
-		return nil
-	}
 	d := p.With(p.settings.Load().Destination)
 	return r.throughOutages(ctx, "cannot compare a new sink with the source; retrying", func() error {
 		saved, err := d.SinkState(ctx, r.cfg)
 		if err != nil || state.LastRecipe(saved) != nil {
 			return err
 		}
-		if err := d.CheckAddedSink(ctx, source, r.cfg, p.matched, factory.MaxNamedTables); err != nil || !factory.ShiftsSilently(r.cfg) {
+		if err := d.CheckAddedSink(ctx, p.source, r.cfg, p.matched, factory.MaxNamedTables); err != nil || !factory.ShiftsSilently(r.cfg) {
 			return err
 		}
-		zone, err := source.Zone(ctx)
+		zone, err := p.source.Zone(ctx)
 		if err != nil {
 			return err
 		}
-		return factory.RequireTimeZone(ctx, source, zone, d.Config, r.cfg)
+		return factory.RequireTimeZone(ctx, p.source, zone, d.Config, r.cfg)
 	}, errcode.SinkColumnUndecided, errcode.SinkTimeZoneRequired)
 }

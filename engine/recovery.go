@@ -124,7 +124,7 @@ func (p *pipeline) recoverDestination(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := p.checkVersioned(ctx); err != nil {
+	if err := p.CheckVersioned(ctx, p.source.DeclaredPeriods); err != nil { // before recovery, which may count rows
 		return err
 	}
 	if err := p.resumeProofs(ctx); err != nil {
@@ -145,7 +145,7 @@ func (p *pipeline) recoverDestination(ctx context.Context) error {
 		if err := errors.Join(p.source.Recount(ctx), p.RequestInitialSnapshot(ctx)); err != nil {
 			return err
 		}
-		if err := p.recordVersioned(ctx, task.Facts.End); err != nil {
+		if err := p.RecordVersioned(ctx, *task.Facts.End); err != nil {
 			return err
 		}
 		if p.settings.Load().servesOnlyCanal() {
@@ -161,12 +161,11 @@ func (p *pipeline) recoverDestination(ctx context.Context) error {
 
 // requireSelectOnAll must pass before anyone gets all tables of a destination that omits them.
 func (p *pipeline) requireSelectOnAll(ctx context.Context) error {
-	source, hasGrants := p.source.(*connector.Connector) // a simulated one has none
-	if !hasGrants || p.startup.selectsAll.Load() {
+	if p.startup.selectsAll.Load() {
 		return nil
 	}
 	cfg := p.settings.Load()
-	err := source.RequireSelectOnAll(ctx, cfg.global.ImpliedDatabase(cfg.written()))
+	err := p.source.RequireSelectOnAll(ctx, cfg.global.ImpliedDatabase(cfg.written()))
 	p.startup.selectsAll.Store(err == nil)
 	return err
 }

@@ -15,7 +15,7 @@ import (
 
 // guardRemovals is connector.Options.GuardRemovals.
 func (p *pipeline) guardRemovals(ctx context.Context, client string, deletes *event.Event, compared [][2]int64) (removal.Guard, error) {
-	host := repairHost{p}
+	host := repairHost{p, p.source}
 	cfg, d := host.Settings()
 	for _, r := range p.sinks() {
 		if r.client.Identity().Client != client {

@@ -80,8 +80,8 @@ func (e *Engine) parentKeys(destination string) *parentkeys.Store {
 }
 
 func (p *pipeline) runRepairs() {
-	if p.engine.drivers == nil { // a simulated source has no tables to compare
-		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log,
+	if p.engine.drivers == nil { // a comparison opens connections of its own, which no driver replaces
+		r := &repair.Repairer{Host: repairHost{p, p.source}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log,
 			Once: p.engine.opts.Once, FlushCascades: p.cascades.Flush, Cursor: p.engine.server.Cursor, Selector: p.Selector, History: p.History}
 		r.TempBytes = p.engine.tempBytes
 		r.OnLateErasures = p.noteLateErasures
@@ -129,17 +129,16 @@ func (r *sinkRunner) topicWarnings() (warnings []string) {
 	return warnings
 }
 
-// repairHost implements repair.Host.
-type repairHost struct{ *pipeline }
+// repairHost implements repair.Host. It asks the stream's own connector, whose foreign keys decide
+// which cascades are seen.
+type repairHost struct {
+	*pipeline
+	factory.Source
+}
 
 func (h repairHost) Settings() (*config.Config, *config.Destination) {
 	s := h.settings.Load()
 	return s.global, s.Destination
-}
-
-// Unreadable asks the stream's own connector, whose foreign keys decide which cascades are seen.
-func (h repairHost) Unreadable(ctx context.Context, known []connector.TableName) ([]connector.UnreadableTable, error) {
-	return h.source.(state.Access).Unreadable(ctx, known)
 }
 
 func (h repairHost) Published(sink string, since time.Time) (tables []drift.SinkTable) {
@@ -172,14 +171,6 @@ func (h repairHost) ObserveKeys(ctx context.Context, sink, topic string, keyless
 		return factory.ObserveKeys(ctx, r.publisher.Load().Sink, topic, keyless)
 	}
 	return nil
-}
-
-func (h repairHost) UnloggedColumns(ctx context.Context, tables []connector.TableName) (map[event.Name][]string, error) {
-	return h.source.(*connector.Connector).UnloggedColumns(ctx, tables)
-}
-
-func (h repairHost) RowImage(ctx context.Context) (image, fix string, err error) {
-	return h.source.(*connector.Connector).RowImage(ctx)
 }
 
 func (h repairHost) Ready(sink string) bool {

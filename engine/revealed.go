@@ -14,9 +14,6 @@ import (
 // ruleChanges returns the changes that may make a hidden column visible. Call it before the
 // sinks save their new output settings.
 func (p *pipeline) ruleChanges(cfg *settings) []factory.RuleChange {
-	if p.engine.drivers != nil { // a simulated source lists no columns
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(p.soft, state.Timeout)
 	defer cancel()
 	changes, err := p.sinkRuleChanges(ctx, cfg)

@@ -3,15 +3,14 @@ package engine
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // checkRowImage keeps a sink that needs whole rows from starting on a server that logs partial ones.
 func (r *sinkRunner) checkRowImage(ctx context.Context) error {
-	source, hasSettings := r.pipeline.source.(*connector.Connector) // a simulated source has none
-	if !hasSettings || !factory.NeedsWholeRows(r.cfg) || source.SawFullImage() {
+	source := r.pipeline.source
+	if !factory.NeedsWholeRows(r.cfg) || source.SawFullImage() {
 		return nil
 	}
 	var image, fix string

@@ -47,6 +47,7 @@ type world struct {
 	// The configuration file has these, and the settings in each consumer.
 	tables     []string
 	tombstones bool
+	keeps      bool // sinks without a mask name its columns, so that SINK_COLUMN_UNDECIDED does not stop them
 
 	consumers      []*consumer // the sinks, then a client
 	crashes        int
@@ -78,6 +79,7 @@ func newWorld(t *testing.T, s schedule, counts *coverage) *world {
 		schedule: s, t: t, counts: counts, dir: t.TempDir(), log: slog.New(slog.DiscardHandler), tables: tableSets[0], tombstones: true,
 		db: simulated.NewDatabase(s.gtids, allTables...), nodes: []*node{{}},
 	}
+	w.keeps = slices.ContainsFunc(s.steps, func(s step) bool { return s.action == "mask" })
 	w.chunks = newChunks()
 	w.db.OnChunk = w.chunks.add
 	w.db.OnFinish = w.chunks.finish
@@ -145,6 +147,8 @@ destinations:
 		columns := ""
 		if c.masked {
 			columns = `columns: [{ table: "shop.*", exclude: [secret, padding] }],`
+		} else if w.keeps {
+			columns = `columns: [{ table: "shop.*", keep: [secret, padding] }],`
 		}
 		broker := fmt.Sprintf(`pulsar: { url: "pulsar://%s:6650" }`, c.name)
 		if strings.Contains(w.kafka, c.name) {

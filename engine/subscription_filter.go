@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
@@ -21,12 +20,8 @@ func (p *pipeline) checkFilter(ctx context.Context, id server.Identity, patterns
 	if err := refuseCanalSyntax(patterns); err != nil {
 		return err
 	}
-	source, ok := p.source.(*connector.Connector)
-	if !ok {
-		return nil
-	}
 	log := p.Log.With("destination", id.Destination, "client", id.Client)
-	unmatched, err := source.Unmet(ctx, patterns)
+	unmatched, err := p.source.Unmet(ctx, patterns)
 	if err != nil && ctx.Err() == nil {
 		log.Warn("cannot check whether the subscription's filter matches a table", "error", errcode.Line(err))
 	}

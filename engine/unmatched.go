@@ -16,16 +16,15 @@ import (
 
 // newGuard returns the guard of a sink, or for nil of the destination.
 func (p *pipeline) newGuard(cfg *settings, s *config.Sink) (*unmatched.Guard, error) {
-	catalog, hasTables := p.source.(unmatched.Catalog) // a simulated source has none
 	protections := factory.Protections(cfg.global, cfg.Destination, s)
-	if !hasTables || len(protections) == 0 {
+	if len(protections) == 0 {
 		return nil, nil
 	}
 	matched, err := p.matched()
 	if err != nil {
 		return nil, errcode.StateAccess.Wrap(err)
 	}
-	return unmatched.New(protections, matched, catalog, p.holdBackSuspect), nil
+	return unmatched.New(protections, matched, p.source, p.holdBackSuspect), nil
 }
 
 // holdBackSuspect is an [unmatched.HoldBack]. It saves the mark and the record before any row of the

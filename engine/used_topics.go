@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
@@ -22,9 +21,7 @@ const usedTopicsPatience = time.Minute
 
 // findUsedTopic returns the stop for a topic with another tool's messages, or else why that is unknown.
 func (r *sinkRunner) findUsedTopic(ctx context.Context, patience time.Duration) (stop, unknown error) {
-	_, hasCatalog := r.pipeline.source.(*connector.Connector) // a simulated source has none
-	accepted := r.cfg.AllowUsedTopics || r.cfg.File != nil || r.topicsUnused.Load()
-	if accepted || !hasCatalog {
+	if r.cfg.AllowUsedTopics || r.cfg.File != nil || r.topicsUnused.Load() {
 		return nil, nil
 	}
 	defer stuck.Wait(ctx).End() // for the broker, about any number of topics

@@ -12,11 +12,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// Outliner is the part of a connector that lists the columns of tables.
-type Outliner interface {
-	Outlines(ctx context.Context, tables []connector.TableName, visit func(connector.Outline)) error
-}
-
 // AddedSink is a sink that has never run, in a destination that has. It does not get the
 // column rules of the others, which is easy to forget.
 type AddedSink struct {
@@ -39,7 +34,7 @@ func (r sinkRules) publishesRows(t *event.Table) bool {
 
 // Check returns a stop if the sink would publish a column that all other sinks with that table
 // hide. The stop names up to maxTables. Another error means that the source did not answer.
-func (a AddedSink) Check(ctx context.Context, source Outliner, maxTables int) error {
+func (a AddedSink) Check(ctx context.Context, source Source, maxTables int) error {
 	var all []sinkRules
 	for _, s := range append([]*config.Sink{a.Sink}, a.Others...) {
 		program, err := transform.Compile(rules(a.Destination, s))

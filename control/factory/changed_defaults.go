@@ -167,15 +167,9 @@ func (c DefaultChange) Stop(publisher string, tables []connector.TableName) erro
 		WithFixf("to keep them, add to %s: `%s: %s`; to change them, add `%[2]s: %[4]s`, %s", c.place, c.key, c.was, c.now, cmp.Or(c.caveat, newTopicsCaveat))
 }
 
-// Describer is the part of a connector that lists the definitions of tables.
-type Describer interface {
-	Tables(ctx context.Context, most int) ([]connector.TableName, error)
-	Describe(ctx context.Context, tables []connector.TableName, visit func(connector.Description)) error
-}
-
 // CheckDefaultChanges returns the stop of a sink if a change affects a table in a topic that
 // it has used. Another error means that the source did not answer.
-func CheckDefaultChanges(ctx context.Context, source Describer, cfg *config.Config, d *config.Destination, s *config.Sink, saved *bridge.State, changes []DefaultChange) error {
+func CheckDefaultChanges(ctx context.Context, source Source, cfg *config.Config, d *config.Destination, s *config.Sink, saved *bridge.State, changes []DefaultChange) error {
 	previewer := func(s *config.Sink) (*encode.Previewer, error) {
 		rule := bridge.KeyRule(s.KeyRule)
 		return NewPreviewer(cfg, d, s, rule.For(saved), func(topic string) int32 { return max(saved.Partitions[topic], saved.EarlierPartitions[topic]) })
@@ -209,7 +203,7 @@ func CheckDefaultChanges(ctx context.Context, source Describer, cfg *config.Conf
 }
 
 // tablesInUsedTopics returns those of a sink's tables that a previewer routes to a topic that the sink has used.
-func tablesInUsedTopics(ctx context.Context, source Describer, d *config.Destination, s *config.Sink, saved *bridge.State, previewer *encode.Previewer) ([]connector.TableName, error) {
+func tablesInUsedTopics(ctx context.Context, source Source, d *config.Destination, s *config.Sink, saved *bridge.State, previewer *encode.Previewer) ([]connector.TableName, error) {
 	tables, err := source.Tables(ctx, math.MaxInt32)
 	published := MatchTables(PublishedTables(d, s))
 	return slices.DeleteFunc(tables, func(t connector.TableName) bool {

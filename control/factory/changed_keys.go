@@ -29,7 +29,7 @@ func MayChangeKeys(a, b *bridge.Recipe) bool {
 
 // ChangedKeys returns a drift event for each table whose rows have messages under last, the sink's
 // saved output settings, and now get other keys in the same topic. An error means that the source did not answer.
-func ChangedKeys(ctx context.Context, source Describer, cfg *config.Config, d *config.Destination, s *config.Sink, saved *bridge.State, last *bridge.Recipe) ([]event.Drift, error) {
+func ChangedKeys(ctx context.Context, source Source, cfg *config.Config, d *config.Destination, s *config.Sink, saved *bridge.State, last *bridge.Recipe) ([]event.Drift, error) {
 	before, after, err := ComparablePreviewers(cfg, d, s, saved, last)
 	if err != nil {
 		return nil, nil // the sink is of another kind now, or building it reports the error

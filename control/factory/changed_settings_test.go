@@ -16,7 +16,10 @@ import (
 )
 
 // catalog is a source with some tables of the database shop.
-type catalog []*event.Table
+type catalog struct {
+	Source
+	tables []*event.Table
+}
 
 // newCatalog has a table for each type of key, and one without a key.
 func newCatalog(t *testing.T) (c catalog) {
@@ -29,21 +32,21 @@ func newCatalog(t *testing.T) (c catalog) {
 		if name != "keyless" {
 			table.Key = []int{0}
 		}
-		c = append(c, codectest.Compile(t, table))
+		c.tables = append(c.tables, codectest.Compile(t, table))
 	}
-	slices.SortFunc(c, func(a, b *event.Table) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(c.tables, func(a, b *event.Table) int { return strings.Compare(a.Name, b.Name) })
 	return c
 }
 
 func (c catalog) Tables(context.Context, int) (names []connector.TableName, _ error) {
-	for _, t := range c {
+	for _, t := range c.tables {
 		names = append(names, connector.TableName{Schema: t.Schema, Table: t.Name})
 	}
 	return names, nil
 }
 
 func (c catalog) Describe(_ context.Context, tables []connector.TableName, visit func(connector.Description)) error {
-	for _, t := range c {
+	for _, t := range c.tables {
 		if name := (connector.TableName{Schema: t.Schema, Table: t.Name}); slices.Contains(tables, name) {
 			visit(connector.Description{TableName: name, Definition: t})
 		}

@@ -7,16 +7,22 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// Source is the part of [connector.Connector] that running and recovering a
-// destination needs.
+// Source is all that running and recovering a destination asks of a [connector.Connector], which
+// documents the methods. The simulation has another implementation. Add a method here instead of
+// asserting a type, or the simulation silently skips the safeguard that needs it.
 type Source interface {
 	server.Source
+	OnLarge(func(size int))
+	Status() connector.Status
+
+	// Positions in the binlog.
 	Earliest(context.Context) (event.Position, error)
 	End(context.Context) (event.Position, error)
 	Holds(context.Context, event.GTIDSet) error
@@ -27,15 +33,34 @@ type Source interface {
 	Fingerprint(context.Context, event.Position) event.Position
 	Recount(context.Context) error
 	Retention(context.Context, event.Position) (connector.Retention, error)
-	Tables(ctx context.Context, most int) ([]connector.TableName, error)
-	Outlines(ctx context.Context, tables []connector.TableName, visit func(connector.Outline)) error
 	CheckStart(context.Context) (at event.Position, reachable bool, err error)
 	CheckPosition(context.Context, event.Position) (reachable bool, err error)
-	CheckCondition(ctx context.Context, table, condition string) error
+
+	// The current tables.
+	Tables(ctx context.Context, most int) ([]connector.TableName, error)
+	CapturedTables(context.Context) ([]connector.CapturedTable, error)
+	Outlines(context.Context, []connector.TableName, func(connector.Outline)) error
+	Describe(context.Context, []connector.TableName, func(connector.Description)) error
+	DeclaredPeriods(context.Context) ([]connector.TableName, error)
+	UnloggedColumns(context.Context, []connector.TableName) (map[event.Name][]string, error)
+	TablesWithRows(context.Context, []ddl.Name) ([]ddl.Name, error)
+	Missing(ctx context.Context, patterns []string) (absent map[string]bool, err error)
+	Unmet(ctx context.Context, lists ...[]string) (patterns []string, err error)
 	CheckTables(ctx context.Context, patterns []string) error
+	CheckCondition(ctx context.Context, table, condition string) error
+
+	// Their lineage.
+	TraceLineage(context.Context, event.Position) error
+	FindRenames(context.Context, event.Position) error
+	FindTemplates(context.Context)
+
+	// The server's settings, and the account's grants.
 	SQLMode(context.Context) string
-	OnLarge(func(size int))
-	Status() connector.Status
+	Zone(context.Context) (connector.Zone, error)
+	SawFullImage() bool
+	RowImage(context.Context) (image, fix string, err error)
+	RequireSelectOnAll(ctx context.Context, database string) error
+	Unreadable(context.Context, []connector.TableName) ([]connector.UnreadableTable, error)
 }
 
 // Drivers replace the outside world, so that a simulation can run the real engine

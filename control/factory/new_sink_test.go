@@ -28,7 +28,7 @@ func withFileSinks(t *testing.T, keys ...string) *config.Destination {
 }
 
 // usersOutline is a source with the table shop.users.
-type usersOutline struct{}
+type usersOutline struct{ Source }
 
 func (usersOutline) Outlines(_ context.Context, _ []connector.TableName, visit func(connector.Outline)) error {
 	visit(connector.Outline{Table: &event.Table{Schema: "shop", Name: "users", Columns: []event.Column{{Name: "id"}, {Name: "password"}}}})

@@ -62,7 +62,7 @@ func ZoneAdvice(zone connector.Zone, codec string) (problem, fix string) {
 
 // RequireTimeZone returns the stop of a new sink that [ShiftsSilently], if it has a TIMESTAMP column
 // and the zone is not UTC. Another error means that the source did not answer.
-func RequireTimeZone(ctx context.Context, source Describer, zone connector.Zone, d *config.Destination, s *config.Sink) error {
+func RequireTimeZone(ctx context.Context, source Source, zone connector.Zone, d *config.Destination, s *config.Sink) error {
 	program, err := transform.Compile(rules(d, s))
 	if err != nil || zone.IsUTC() { // building the sink reports an invalid rule
 		return nil

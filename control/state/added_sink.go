@@ -54,7 +54,7 @@ func (d *Destination) NoteFirstSinks(ctx context.Context, load func() (*Matched,
 }
 
 // CheckAddedSink is [factory.AddedSink.Check] for a sink that has never run. Call it for no other.
-func (d *Destination) CheckAddedSink(ctx context.Context, source factory.Outliner, s *config.Sink, load func() (*Matched, error), maxTables int) error {
+func (d *Destination) CheckAddedSink(ctx context.Context, source factory.Source, s *config.Sink, load func() (*Matched, error), maxTables int) error {
 	if !comparesSinks(d.Config) {
 		return nil
 	}

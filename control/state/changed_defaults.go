@@ -10,7 +10,7 @@ import (
 
 // CheckDefaults returns the stop of a sink whose messages a changed default would alter.
 // changes are the defaults that differ from what the sink last ran with.
-func (d *Destination) CheckDefaults(ctx context.Context, source factory.Describer, cfg *config.Config, s *config.Sink) (changes []factory.DefaultChange, _ error) {
+func (d *Destination) CheckDefaults(ctx context.Context, source factory.Source, cfg *config.Config, s *config.Sink) (changes []factory.DefaultChange, _ error) {
 	saved, err := d.SinkState(ctx, s)
 	changes = factory.DefaultChanges(s, LastRecipe(saved))
 	if len(changes) == 0 {

@@ -167,16 +167,6 @@ func (s *Source) Retention(ctx context.Context, at event.Position) (r connector.
 	return r, nil
 }
 
-// Tables implements factory.Source.
-func (s *Source) Tables(context.Context, int) (names []connector.TableName, _ error) {
-	for _, table := range s.db.Tables {
-		if s.tables.Match(Schema, table) {
-			names = append(names, connector.TableName{Schema: Schema, Table: table})
-		}
-	}
-	return names, nil
-}
-
 // Holds implements factory.Source. Replicas are never behind, but they lack errant transactions.
 func (s *Source) Holds(_ context.Context, set event.GTIDSet) error {
 	s.db.mu.Lock()
@@ -193,22 +183,8 @@ func (s *Source) Keeps(ctx context.Context, at event.Position) (bool, error) {
 	return !errors.Is(err, event.ErrNoPosition) && !errors.Is(err, event.ErrUnlogged), nil
 }
 
-// SQLMode implements factory.Source.
-func (s *Source) SQLMode(context.Context) string { return "" }
-
-// CheckCondition implements factory.Source.
-func (s *Source) CheckCondition(context.Context, string, string) error { return nil }
-
-// CheckTables implements factory.Source.
-func (s *Source) CheckTables(context.Context, []string) error { return nil }
-
 // OnLarge implements factory.Source.
 func (s *Source) OnLarge(func(int)) {}
-
-// Outlines implements factory.Source. The simulated tables have no copies.
-func (s *Source) Outlines(context.Context, []connector.TableName, func(connector.Outline)) error {
-	return nil
-}
 
 // Status implements factory.Source.
 func (s *Source) Status() connector.Status {

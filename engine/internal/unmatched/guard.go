@@ -15,6 +15,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
@@ -22,12 +23,6 @@ import (
 
 // maxPassed bounds the tables that a guard remembers (I9).
 const maxPassed = 1024
-
-// Catalog is the part of [connector.Connector] that lists tables.
-type Catalog interface {
-	Missing(ctx context.Context, patterns []string) (absent map[string]bool, err error)
-	Outlines(ctx context.Context, tables []connector.TableName, visit func(connector.Outline)) error
-}
 
 // Record is a [state.Matched].
 type Record interface {
@@ -43,7 +38,7 @@ type HoldBack func(ctx context.Context, t *event.Table, mark string) error
 type Guard struct {
 	protections []*transform.Protection
 	matched     Record
-	catalog     Catalog
+	source      factory.Source
 	holdBack    HoldBack
 
 	mu      sync.Mutex
@@ -53,8 +48,8 @@ type Guard struct {
 }
 
 // New returns nil if all protections have matched. Only [Guard.Admit] needs holdBack.
-func New(protections []*transform.Protection, matched Record, catalog Catalog, holdBack HoldBack) *Guard {
-	g := &Guard{protections: protections, matched: matched, catalog: catalog, holdBack: holdBack, passed: map[*event.Table]bool{}}
+func New(protections []*transform.Protection, matched Record, source factory.Source, holdBack HoldBack) *Guard {
+	g := &Guard{protections: protections, matched: matched, source: source, holdBack: holdBack, passed: map[*event.Table]bool{}}
 	if len(g.pending()) == 0 {
 		return nil
 	}
@@ -110,7 +105,7 @@ func (g *Guard) check(ctx context.Context) error {
 		return nil
 	}
 	var tables []*event.Table
-	err := g.catalog.Outlines(ctx, nil, func(o connector.Outline) {
+	err := g.source.Outlines(ctx, nil, func(o connector.Outline) {
 		g.note(ctx, o.Table) // it may inherit a rule
 		if g.judge(o.Table) != nil {
 			tables = append(tables, o.Table)
@@ -137,7 +132,7 @@ func (g *Guard) lookUp(ctx context.Context) error {
 	for _, p := range pending {
 		patterns = append(patterns, tablefilter.IgnoreCase(p.Pattern))
 	}
-	absent, err := g.catalog.Missing(ctx, patterns)
+	absent, err := g.source.Missing(ctx, patterns)
 	if err != nil {
 		return err
 	}

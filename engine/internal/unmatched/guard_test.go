@@ -10,12 +10,14 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // world is a source that captures the database shop, and the saved state.
 type world struct {
+	factory.Source
 	tables  []*event.Table
 	denied  bool // the server does not say whether a table exists
 	err     error
