@@ -9,7 +9,8 @@ import (
 
 // Settings are a sink's output settings: they determine which messages a row produces, and where
 // those go. Their JSON is saved and hashed, so the names and the order of the fields are frozen.
-// Append a new field, and omit it when its value matches the earlier behavior.
+// Append a new field, and omit it when its value matches the earlier behavior. Save it under the name
+// of its key, whose declared effect then says whether a change voids the proofs of a mirror.
 type Settings struct {
 	Version     int          `json:"v"`
 	Rule        string       `json:"rule"`               // version of the rules that number messages

@@ -5,6 +5,7 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
@@ -13,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/configkey"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -129,32 +131,32 @@ func currentRecipe(cfg *config.Config, d *config.Destination, s *config.Sink) *b
 	return recipe
 }
 
+var sinkKeys = configkey.NewIndex[config.Sink]()
+
 // digest covers all that decides what the last message of a row should be, and which rows
-// need one. A new field of a recipe counts unless it is cleared here.
+// need one. A field of a recipe counts unless it is cleared here.
 func digest(r bridge.Recipe, d *config.Destination, s *config.Sink) string {
+	// A field that is saved under the name of a key has the effect that the key declares.
+	for field, value := range reflect.ValueOf(&r).Elem().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if sinkKeys[name].Effect == configkey.Messages {
+			value.SetZero()
+		}
+	}
 	// An upgrade changes no row.
 	r.Version = 0
 	r.Rule = ""
 	r.Semantics = 0
 	// Another table leaves these alone.
-	r.Tables = nil
 	r.Filter = ""
 	r.Rules.Outbox = nil
-	// Messages that are not rows.
-	r.DDLTopic = ""
-	r.DDL = ""
-	r.Transactions = nil
 	// The last key and value stay the same.
 	r.Delivery = ""
-	r.Headers = nil
-	r.ExtraHeaders = nil
-	r.SkipUnchanged = false
 	// Comparisons ignore statements.
 	r.RowQueryLength = 0
-	// See oversizeHash. Dead letters are not compared.
+	// See oversizeHash.
 	r.Oversize = ""
 	r.MaxMessageBytes = 0
-	r.DeadLetterTopic = ""
 	return drift.Hash(r, s.Mirror, fillScope(d, s).Tables, fillScope(d, s).Where)
 }
 

@@ -110,7 +110,7 @@ func digestOf(t *testing.T, destination, sink string) string {
 	return digest
 }
 
-var sinkKeys, destinationKeys = configkey.NewIndex[config.Sink](), configkey.NewIndex[config.Destination]()
+var destinationKeys = configkey.NewIndex[config.Destination]()
 
 func TestEveryOutputSettingHasASample(t *testing.T) {
 	check := func(keys configkey.Index, settings []setting) {
@@ -126,7 +126,7 @@ func TestEveryOutputSettingHasASample(t *testing.T) {
 	check(destinationKeys, destinationSettings)
 	// A new field would change every digest, unless it is omitted when empty, or digest clears it.
 	if fields := reflect.TypeFor[bridge.Recipe]().NumField(); fields != 29 {
-		t.Errorf("a recipe has %d fields; decide whether digest must clear the new one", fields)
+		t.Errorf("a recipe has %d fields; unless the new one is saved under the name of its key, decide whether digest must clear it", fields)
 	}
 }
 
