@@ -18,6 +18,8 @@ import (
 
 // Options configures a [Connector].
 type Options struct {
+	Env
+
 	// Config is a validated destination. The connector does not read its sinks. Tables, Columns,
 	// TLS, PasswordFunc and Origin are built from it by the caller.
 	Config config.Destination
@@ -26,8 +28,6 @@ type Options struct {
 	Tables      *tablefilter.Filter  // captured tables; nil means all user tables
 	Columns     ColumnSelector       // captured columns; nil means all
 	Reader      int                  // gives concurrent Connectors of a destination distinct replica identities; only 0 reads snapshots
-	History     *schema.History      // shared by a destination's Connectors; nil keeps it in memory
-	Snapshots   *snapshot.Log        // shared by a destination's Connectors; nil disables snapshots
 	Skips       map[event.GTID]int64 // transactions to skip, with the number of ordinals that each takes
 	ChunkRows   int                  // the most rows in a chunk of a snapshot; 0: 16384
 	ReadTimeout time.Duration        // idle time after which the connection counts as lost; 0: three heartbeats
@@ -44,10 +44,6 @@ type Options struct {
 	// keys have only ServerUUID, File and Start.
 	SkipsAt map[event.TxnID]int64
 
-	// Selector is shared by a destination's Connectors. If it is nil, the Connector
-	// chooses among the source's addresses on its own.
-	Selector *Selector
-
 	// LaterNames makes a reader search its backlog for renames before it starts,
 	// so that the lineage of a row includes the later names of its table.
 	LaterNames bool
@@ -55,7 +51,33 @@ type Options struct {
 	// RulesNameColumns makes [Connector.TraceLineage] scan even without column rules, unless RuleDigest is set.
 	RulesNameColumns bool
 
-	// RuleDigest, if set, replaces LaterNames. It identifies the current column rules, and returns
+	// RepairsCascades silences the warning of Check about foreign key actions.
+	RepairsCascades bool
+
+	// Mirrors is the number of sinks that compare and repair tables. Check counts their connections.
+	Mirrors int
+
+	// Defaults makes readers look up the column defaults that neither the schema
+	// history nor a statement determines.
+	Defaults bool
+
+	// RowQueryLength is as in [binlog.Options]. If it is set, Check also tests that the source logs the SQL.
+	RowQueryLength int
+
+	// Origin lets the pause after a refused login follow the secrets of a configuration file. It is opaque.
+	Origin credential.Origin
+}
+
+// Env connects a reader to its destination's saved state and subscribers. Every field is optional.
+type Env struct {
+	History   *schema.History // shared by a destination's Connectors; nil keeps it in memory
+	Snapshots *snapshot.Log   // shared by a destination's Connectors; nil disables snapshots
+
+	// Selector is shared by a destination's Connectors. If it is nil, the Connector
+	// chooses among the source's addresses on its own.
+	Selector *Selector
+
+	// RuleDigest, if set, replaces Options.LaterNames. It identifies the current column rules, and returns
 	// "" if there are none. The digest is saved after a search, and readers with the same one skip it.
 	RuleDigest func() string
 
@@ -92,22 +114,6 @@ type Options struct {
 
 	// GuardRemovals, if set, enforces [snapshot.Repair.Compared]. It is opaque.
 	GuardRemovals removal.NewGuard
-
-	// RepairsCascades silences the warning of Check about foreign key actions.
-	RepairsCascades bool
-
-	// Mirrors is the number of sinks that compare and repair tables. Check counts their connections.
-	Mirrors int
-
-	// Defaults makes readers look up the column defaults that neither the schema
-	// history nor a statement determines.
-	Defaults bool
-
-	// RowQueryLength is as in [binlog.Options]. If it is set, Check also tests that the source logs the SQL.
-	RowQueryLength int
-
-	// Origin lets the pause after a refused login follow the secrets of a configuration file. It is opaque.
-	Origin credential.Origin
 
 	// ReplicaSeed distinguishes the replica identities of programs that have the same host
 	// name and destination. Keep it across restarts. It is ignored if source.server_id is set.

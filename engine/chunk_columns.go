@@ -9,7 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// neededColumns is connector.Options.NeededColumns. Canal clients and embedded subscribers
+// neededColumns is connector.Env.NeededColumns. Canal clients and embedded subscribers
 // have no column rules, so they need all columns.
 func (p *pipeline) neededColumns(ctx context.Context, clients []string, t *event.Table) ([]bool, error) {
 	recipients := slices.DeleteFunc(slices.Clone(p.sinks()), func(r *sinkRunner) bool {

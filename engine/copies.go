@@ -37,7 +37,7 @@ func (p *pipeline) heldBackFromClients() func(meta.Identity, *event.Table) bool 
 	}
 }
 
-// heldBackFromAll is connector.Options.HeldBack. It also matches the work tables that nobody publishes.
+// heldBackFromAll is connector.Env.HeldBack. It also matches the work tables that nobody publishes.
 func (p *pipeline) heldBackFromAll(clients []string) func(connector.TableName) bool {
 	d := p.settings.Load().Destination
 	var recipients []*factory.Selection
@@ -59,7 +59,7 @@ func (p *pipeline) heldBackFromAll(clients []string) func(connector.TableName) b
 	}
 }
 
-// snapshotRecipients is connector.Options.Recipients.
+// snapshotRecipients is connector.Env.Recipients.
 func (p *pipeline) snapshotRecipients(ctx context.Context, r *snapshot.Request) (connector.RecipientsOf, error) {
 	return p.With(p.settings.Load().Destination).SnapshotRecipients(ctx, r)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-// ruleDigest is connector.Options.RuleDigest.
+// ruleDigest is connector.Env.RuleDigest.
 func (p *pipeline) ruleDigest() string { return factory.RuleDigest(p.settings.Load().Destination) }
 
 // awaitLaterNames holds a sink back until its rules cover the renames in the reader's backlog

@@ -166,7 +166,7 @@ func (p *pipeline) warnAboutCase(m factory.CaseMiss) {
 		"key", m.Key, "line", m.Line, "pattern", m.Pattern, "table", m.Table, "hint", factory.CaseMissHint)
 }
 
-// skipsUpdates is connector.Options.SkipsUpdates.
+// skipsUpdates is connector.Env.SkipsUpdates.
 func (p *pipeline) skipsUpdates(clients []string) bool {
 	return slices.ContainsFunc(p.sinks(), func(r *sinkRunner) bool {
 		return r.cfg.SkipUnchanged && (len(clients) == 0 || slices.Contains(clients, r.client.Identity().Client))

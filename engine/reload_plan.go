@@ -57,17 +57,7 @@ func (u *update) restartsWhole() bool {
 	needsSnapshot := slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool {
 		return after.StartsWithSnapshot(&s) && findSink(u.old.Destination, s.Name) == nil
 	})
-	needsDefaults := factory.NeedsDefaults(u.next.Destination) && !factory.NeedsDefaults(u.old.Destination) // a setting of the reader
-	needsQueries := factory.RowQueryLength(u.next.Destination) > factory.RowQueryLength(u.old.Destination)  // likewise
-	// Chunks that are being read count on the sink to publish every update.
-	startsSkipping := slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool {
-		old := findSink(u.old.Destination, s.Name)
-		return s.SkipUnchanged && old != nil && !old.SkipUnchanged
-	})
-	// Without a schema history, only a reader that opens with rules keeps the table names that they need after a failover.
-	hasRules := func(d *config.Destination) bool { return factory.HasColumnRules(d) || factory.HasRowRules(d) }
-	needsNames := after.Schema == "log" && hasRules(u.next.Destination) && !hasRules(u.old.Destination)
-	return needsSnapshot || needsDefaults || needsQueries || needsNames || startsSkipping || len(configdiff.Compare(before, after)) > 0
+	return needsSnapshot || factory.NeedsNewReader(u.old.Destination, u.next.Destination) || len(configdiff.Compare(before, after)) > 0
 }
 
 // changesSink reports whether the sink is added, removed or edited.

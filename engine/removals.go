@@ -13,7 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/value/removal"
 )
 
-// guardRemovals is connector.Options.GuardRemovals.
+// guardRemovals is connector.Env.GuardRemovals.
 func (p *pipeline) guardRemovals(ctx context.Context, client string, deletes *event.Event, compared [][2]int64) (removal.Guard, error) {
 	host := repairHost{p, p.source}
 	cfg, d := host.Settings()

@@ -1,7 +1,6 @@
 package factory
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -10,46 +9,20 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/schema"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
-	"github.com/binlogmq/binlogmq/internal/value/removal"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
 // SourceState is the saved state that every reader of a destination must share
 // to assign the same ordinals. The zero value suffices for queries.
 type SourceState struct {
-	History   *schema.History
-	Snapshots *snapshot.Log
-	Skips     []meta.Skip
-	Selector  *connector.Selector
+	connector.Env
 
-	ReplicaSeed string                                   // see connector.Options
-	FormerHost  string                                   // likewise
-	Gap         event.TxnID                              // likewise
-	OnGap       func(context.Context, event.TxnID) error // likewise
-	Purge       string                                   // likewise
-	OnPurge     func(context.Context, string) error      // likewise
-
-	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
-	Line   func(key string) int // see DestinationLines; may be nil
-
-	OnTable     func(schema, table string) // see tablefilter.Observe; may be nil
-	OnStatement func(*event.Statement)     // see connector.Options; may be nil
-	OnRows      func(*event.Table)         // likewise
-	Drift       event.DriftRecorder        // likewise
-
-	RuleDigest   func() string               // likewise
-	WantsParents func() bool                 // likewise
-	SkipsUpdates func(clients []string) bool // likewise
-
-	GuardRemovals removal.NewGuard // likewise
-
-	NeededColumns func(context.Context, []string, *event.Table) ([]bool, error)            // likewise
-	HeldBack      func(clients []string) func(connector.TableName) bool                    // likewise
-	Recipients    func(context.Context, *snapshot.Request) (connector.RecipientsOf, error) // likewise
+	Skips   []meta.Skip
+	Replay  *bridge.Recipe             // the saved output settings, for the reader of a replay
+	Line    func(key string) int       // see DestinationLines; may be nil
+	OnTable func(schema, table string) // see tablefilter.Observe; may be nil
 }
 
 // NewSource returns the main connector of a destination.
@@ -95,19 +68,16 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			mirrors++
 		}
 	}
-	queryLength := RowQueryLength(d)
+	queryLength := rowQueryLength(d)
 	if k.Replay != nil {
 		queryLength = k.Replay.RowQueryLength
 	}
 	c, err := connector.New(connector.Options{
 		Config: *d, TLS: tls, PasswordFunc: password, Origin: mysqlOrigin(d.Source.TLS, d.Source.AWSIAM),
 		Tables: tables, Columns: columns, RowQueryLength: queryLength, Reader: number, Logger: log,
-		History: k.History, Snapshots: k.Snapshots, Selector: k.Selector, Skips: byGTID, SkipsAt: byPosition,
-		ReplicaSeed: k.ReplicaSeed, FormerHost: k.FormerHost, Gap: k.Gap, OnGap: k.OnGap, Purge: k.Purge, OnPurge: k.OnPurge,
-		LaterNames: HasColumnRules(d), RulesNameColumns: NamesColumns(d), OnStatement: k.OnStatement, OnRows: k.OnRows, Defaults: NeedsDefaults(d),
-		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates, GuardRemovals: k.GuardRemovals, RuleDigest: k.RuleDigest,
-		NeededColumns: k.NeededColumns, HeldBack: k.HeldBack, Recipients: k.Recipients,
-		Drift: k.Drift, Mirrors: mirrors, RepairsCascades: mirrors > 0 && mirrors == len(d.Sinks),
+		Env: k.Env, Skips: byGTID, SkipsAt: byPosition,
+		LaterNames: HasColumnRules(d), RulesNameColumns: NamesColumns(d), Defaults: needsDefaults(d),
+		Mirrors: mirrors, RepairsCascades: mirrors > 0 && mirrors == len(d.Sinks),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
@@ -115,15 +85,28 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 	return c, nil
 }
 
-// NeedsDefaults reports whether messages of a destination show column defaults.
-func NeedsDefaults(d *config.Destination) bool {
+// NeedsNewReader reports whether the edited sinks of next need something that a reader for old cannot give them.
+func NeedsNewReader(old, next *config.Destination) bool {
+	lacksDefaults := needsDefaults(next) && !needsDefaults(old)
+	lacksQueries := rowQueryLength(next) > rowQueryLength(old)
+	// Without a schema history, only a reader that opens with rules keeps the table names that they need after a failover.
+	lacksNames := next.Schema == "log" && MayHoldBack(next) && !MayHoldBack(old)
+	// Chunks that are being read count on the sink to publish every update.
+	startsSkipping := slices.ContainsFunc(next.Sinks, func(s config.Sink) bool {
+		return s.SkipUnchanged && slices.ContainsFunc(old.Sinks, func(was config.Sink) bool { return was.Name == s.Name && !was.SkipUnchanged })
+	})
+	return lacksDefaults || lacksQueries || lacksNames || startsSkipping
+}
+
+// needsDefaults reports whether messages of a destination show column defaults.
+func needsDefaults(d *config.Destination) bool {
 	return slices.ContainsFunc(d.Sinks, func(s config.Sink) bool {
 		return s.Compatibility == config.CompatibleDebezium || s.Codec == "debezium" && *s.Debezium.Schemas
 	})
 }
 
-// RowQueryLength returns how many characters of the SQL behind rows a destination's sinks need.
-func RowQueryLength(d *config.Destination) (longest int) {
+// rowQueryLength returns how many characters of the SQL behind rows a destination's sinks need.
+func rowQueryLength(d *config.Destination) (longest int) {
 	for i := range d.Sinks {
 		longest = max(longest, d.Sinks[i].RowQueryLength())
 	}

@@ -99,7 +99,7 @@ func RequestedOutboxes(r *snapshot.Request) []string {
 	return patterns
 }
 
-// SnapshotRecipients is connector.Options.Recipients. It applies [RequestedOutboxes]. One sink's
+// SnapshotRecipients is connector.Env.Recipients. It applies [RequestedOutboxes]. One sink's
 // outbox may be an ordinary table for other sinks, and is one for all clients.
 func (d *Destination) SnapshotRecipients(ctx context.Context, r *snapshot.Request) (connector.RecipientsOf, error) {
 	if !slices.ContainsFunc(d.Config.Sinks, func(s config.Sink) bool { return len(s.Outbox) > 0 }) {
