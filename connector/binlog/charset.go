@@ -72,7 +72,7 @@ func (sr *statementReader) author(text []byte) authorship {
 	if sr.opt.Server.MariaDB && bytes.HasPrefix(text, []byte("DROP TEMPORARY ")) && utf8.Valid(text) {
 		return byServer
 	}
-	l := lexer{b: text}
+	l := words{Rest: text}
 	if l.next() != "CREATE" {
 		return byClient
 	}
@@ -91,11 +91,11 @@ func (sr *statementReader) author(text []byte) authorship {
 		w = l.next()
 	}
 	quoted := func(w string) bool { return len(w) > 0 && (w[0] == '`' || w[0] == '"') }
-	if len(l.b) > 0 && l.b[0] == '.' {
+	if len(l.Rest) > 0 && l.Rest[0] == '.' {
 		l.next()
 		w = l.next()
 	}
-	if quoted(w) && bytes.HasPrefix(l.b, []byte(" (\n  ")) && quoted(string(l.b[5:])) && utf8.Valid(text) {
+	if quoted(w) && bytes.HasPrefix(l.Rest, []byte(" (\n  ")) && quoted(string(l.Rest[5:])) && utf8.Valid(text) {
 		return byEither
 	}
 	return byClient

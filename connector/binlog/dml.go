@@ -73,7 +73,7 @@ func (sr *statementReader) resetsMemoryTable(q *Query, inXA bool) (bool, error) 
 // creates reports whether DML is a CREATE TABLE ... SELECT. The schema history
 // needs that statement even if it is not published.
 func (sr *statementReader) creates(q *Query) bool {
-	l := lexer{b: sr.utf8(q, q.Statement), mode: q.SQLMode}
+	l := words{Rest: sr.utf8(q, q.Statement), Mode: q.SQLMode}
 	w := l.next()
 	for w == "SET" && l.variables() {
 		w = l.next()

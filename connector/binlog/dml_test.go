@@ -3,6 +3,8 @@ package binlog
 import (
 	"fmt"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 )
 
 func TestWritten(t *testing.T) {
@@ -59,11 +61,11 @@ func TestWritten(t *testing.T) {
 
 // Names in brackets, as MariaDB takes them in one sql_mode.
 func TestBrackets(t *testing.T) {
-	tables, ok := written([]byte("INSERT INTO [a b].[c]]d] VALUES ('[x]')"), modeMSSQL)
+	tables, ok := written([]byte("INSERT INTO [a b].[c]]d] VALUES ('[x]')"), sqllex.ModeMSSQL)
 	if got := fmt.Sprint(tables, ok); got != "[{a b c]d}] true" {
 		t.Error(got)
 	}
-	if _, name := classify([]byte("SAVEPOINT [a]"), modeMSSQL); name != "A" {
+	if _, name := classify([]byte("SAVEPOINT [a]"), sqllex.ModeMSSQL); name != "A" {
 		t.Error(name)
 	}
 }
@@ -75,14 +77,14 @@ func TestSQLMode(t *testing.T) {
 		mode uint64
 		want statement
 	}{
-		{`CREATE TABLE t (a INT COMMENT 'x\') COMMENT='y SELECT z'`, modeNoBackslashEscapes, stmtDDL},
+		{`CREATE TABLE t (a INT COMMENT 'x\') COMMENT='y SELECT z'`, sqllex.ModeNoBackslashEscapes, stmtDDL},
 		{`CREATE TABLE t (a INT COMMENT 'x\' SELECT y')`, 0, stmtDDL},
-		{`CREATE TABLE t (a INT COMMENT 'x\') SELECT 'y'`, modeNoBackslashEscapes, stmtDML},
-		{"CREATE TABLE \"a\\\" (b INT) COMMENT=' SELECT '", modeAnsiQuotes, stmtDDL},
+		{`CREATE TABLE t (a INT COMMENT 'x\') SELECT 'y'`, sqllex.ModeNoBackslashEscapes, stmtDML},
+		{"CREATE TABLE \"a\\\" (b INT) COMMENT=' SELECT '", sqllex.ModeAnsiQuotes, stmtDDL},
 		{"CREATE TABLE t (b INT DEFAULT \"\\\"\") COMMENT=' SELECT '", 0, stmtDDL},
-		{"CREATE TABLE [a] ([select] INT, [x]]y SELECT] INT)", modeMSSQL, stmtDDL},
-		{"CREATE TABLE [a] SELECT 1 AS [x]", modeMSSQL, stmtDML},
-		{`SET STATEMENT sql_mode='\' FOR INSERT INTO t VALUES (' FOR DROP')`, modeNoBackslashEscapes, stmtDML},
+		{"CREATE TABLE [a] ([select] INT, [x]]y SELECT] INT)", sqllex.ModeMSSQL, stmtDDL},
+		{"CREATE TABLE [a] SELECT 1 AS [x]", sqllex.ModeMSSQL, stmtDML},
+		{`SET STATEMENT sql_mode='\' FOR INSERT INTO t VALUES (' FOR DROP')`, sqllex.ModeNoBackslashEscapes, stmtDML},
 	} {
 		if got, _ := classify([]byte(c.text), c.mode); got != c.want {
 			t.Errorf("%s in mode %x is %v, want %v", c.text, c.mode, got, c.want)

@@ -19,7 +19,7 @@ type tableReference struct {
 // statement does not qualify its targets, all its tables count. It returns
 // false if the text does not determine them, as for CALL.
 func written(text []byte, mode uint64) (tables []tableName, ok bool) {
-	l := names{b: text, mode: mode}
+	l := names{Rest: text, Mode: mode}
 	if l.next(); l.word() == "WITH" {
 		l.skipTo("UPDATE", "DELETE", "SELECT")
 	}
@@ -28,10 +28,10 @@ func written(text []byte, mode uint64) (tables []tableName, ok bool) {
 		if l.next(); l.word() != "STATEMENT" || !l.variables() {
 			return nil, false
 		}
-		return written(l.b, mode)
+		return written(l.Rest, mode)
 	case "ANALYZE":
 		l.analyzed()
-		return written(l.b, mode)
+		return written(l.Rest, mode)
 	case "INSERT", "REPLACE":
 		l.pass("LOW_PRIORITY", "DELAYED", "HIGH_PRIORITY", "IGNORE", "INTO")
 		return l.one()
@@ -63,7 +63,7 @@ func written(text []byte, mode uint64) (tables []tableName, ok bool) {
 
 // names reads table names. tok is the token that comes next.
 type names struct {
-	lexer
+	words
 	tok []byte
 }
 
@@ -71,15 +71,15 @@ func (l *names) next() { l.tok = l.token() }
 
 // word is the next token in upper case if it is a bare word that may be a keyword.
 func (l *names) word() string {
-	if l.named || len(l.tok) == 0 || !wordByte(l.tok[0]) {
+	if l.named || !l.bare {
 		return ""
 	}
 	return strings.ToUpper(string(l.tok))
 }
 
 // pass skips the current token and any of the given words that follow it.
-func (l *names) pass(words ...string) {
-	for l.next(); slices.Contains(words, l.word()); l.next() {
+func (l *names) pass(optional ...string) {
+	for l.next(); slices.Contains(optional, l.word()); l.next() {
 	}
 }
 
@@ -92,7 +92,7 @@ func (l *names) identifier() (string, bool) {
 		l.next()
 		quote := strings.Replace(string(t[:1]), "[", "]", 1)
 		return strings.ReplaceAll(string(t[1:]), quote+quote, quote), true
-	case wordByte(t[0]):
+	case l.bare:
 		l.next()
 		return string(t), true
 	}
@@ -149,7 +149,7 @@ func (l *names) skipTo(stops ...string) {
 }
 
 func (l *names) keywordOrSign() string {
-	if len(l.tok) == 1 && !wordByte(l.tok[0]) {
+	if len(l.tok) == 1 && !l.bare {
 		return string(l.tok)
 	}
 	return l.word()
@@ -273,7 +273,7 @@ func resolveTargets(targets []string, refs []tableReference) (tables []tableName
 // referenced returns the tables in all FROM clauses of a statement, and in the
 // table list of an UPDATE or DELETE.
 func referenced(text []byte, mode uint64) (tables []tableName) {
-	l := names{b: text, mode: mode}
+	l := names{Rest: text, Mode: mode}
 	previous := ""
 	for l.next(); l.tok != nil; {
 		w := l.word()
@@ -296,7 +296,7 @@ func referenced(text []byte, mode uint64) (tables []tableName) {
 // changesRows reports whether a statement can delete and update existing rows, which is
 // when foreign keys act.
 func changesRows(text []byte, mode uint64) (deletes, updates bool) {
-	l := names{b: text, mode: mode}
+	l := names{Rest: text, Mode: mode}
 	for l.next(); l.tok != nil; {
 		w := l.word()
 		l.next()
@@ -309,7 +309,7 @@ func changesRows(text []byte, mode uint64) (deletes, updates bool) {
 // mayCallStoredFunction reports whether a parenthesis follows a name that is
 // not a known keyword or built-in function, nor the target of an INSERT.
 func mayCallStoredFunction(text []byte, mode uint64) bool {
-	l := names{b: text, mode: mode}
+	l := names{Rest: text, Mode: mode}
 	if l.next(); l.word() == "INSERT" || l.word() == "REPLACE" || l.word() == "CREATE" {
 		l.pass("LOW_PRIORITY", "DELAYED", "HIGH_PRIORITY", "IGNORE", "INTO", "TABLE", "IF", "NOT", "EXISTS")
 		l.name()

@@ -32,7 +32,7 @@ func (o *Options) changesCaptured(s *event.Statement) bool {
 // maintainsPartitions reports whether a statement is an ALTER TABLE that only analyzes, checks,
 // optimizes or rebuilds partitions. MySQL allows no other change after such a clause.
 func maintainsPartitions(text []byte, q *Query) bool {
-	l := lexer{b: text, mode: q.SQLMode}
+	l := words{Rest: text, Mode: q.SQLMode}
 	if l.next() != "ALTER" || l.next() != "TABLE" {
 		return false
 	}

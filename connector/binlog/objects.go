@@ -111,7 +111,7 @@ func (o *objectTracker) trackCreated(about *event.Statement, text []byte, mode u
 }
 
 func createsIfAbsent(text []byte, mode uint64) bool {
-	l := names{b: text, mode: mode}
+	l := names{Rest: text, Mode: mode}
 	l.next()
 	l.skipTo("TABLE")
 	l.next()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -409,7 +410,7 @@ func FuzzMachine(f *testing.F) {
 func FuzzClassify(f *testing.F) {
 	f.Add("CREATE OR REPLACE /*!40000 TABLE */ `a``b` (x INT COMMENT 'it''s') SELECT 1 -- x")
 	f.Fuzz(func(t *testing.T, s string) {
-		for _, mode := range []uint64{0, modeAnsiQuotes, modeNoBackslashEscapes} {
+		for _, mode := range []uint64{0, sqllex.ModeAnsiQuotes, sqllex.ModeNoBackslashEscapes} {
 			_, _ = classify([]byte(s), mode)
 			_, _ = written([]byte(s), mode)
 		}

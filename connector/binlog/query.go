@@ -113,7 +113,7 @@ func (m *Machine) standaloneQuery(r *Raw, q *Query, s statement, start, next uin
 }
 
 func verb(text []byte) string {
-	l := lexer{b: text}
+	l := words{Rest: text}
 	w := l.next()
 	for w == "(" {
 		w = l.next()

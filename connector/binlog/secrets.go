@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -38,10 +39,10 @@ func redact(text []byte, mode uint64, about *event.Statement) []byte {
 	if !hint.Match(text) {
 		return text
 	}
-	r := redactor{text: text, index: about.First().Index == event.ActionCreate}
+	r := redactor{index: about.First().Index == event.ActionCreate}
 	// A statement may be read in another mode than it runs in: SET STATEMENT.
-	r.names = mode&modeAnsiQuotes != 0 && !bytes.Contains(bytes.ToLower(text), []byte("sql_mode"))
-	r.scan(mode)
+	r.names = mode&sqllex.ModeAnsiQuotes != 0 && !bytes.Contains(bytes.ToLower(text), []byte("sql_mode"))
+	r.scan(sqllex.Lexer{Rest: text, Mode: mode})
 	if !r.changed {
 		return text
 	}
@@ -53,7 +54,6 @@ const hidden = "***"
 
 // redactor copies a statement without its secrets.
 type redactor struct {
-	text    []byte
 	out     []byte
 	changed bool
 	names   bool // double quotes delimit identifiers
@@ -86,7 +86,7 @@ func (r *redactor) called(before *[4][]byte) bool {
 		if i > 1 && string(before[1]) != "." {
 			break
 		}
-		if r.is(before[i], naming) || r.index && r.is(before[i], []string{"ON"}) {
+		if r.is(before[i], naming...) || r.index && r.is(before[i], "ON") {
 			return false
 		}
 	}
@@ -98,21 +98,16 @@ var secretText = newMatcher("private key-", `<://>\S*:\S*@`, `(\b|_)<pass>`+assi
 
 const assigned = `["'\\]*\s*[=:"'\\]`
 
-func (r *redactor) scan(mode uint64) {
-	l := lexer{b: r.text, mode: mode}
+func (r *redactor) scan(l sqllex.Lexer) {
 	var before [4][]byte                          // the tokens before, the last first, without equals signs
 	depth, within, typed, again := 0, 0, 0, false // again: the previous token was a secret that an adjacent string continues
-	for {
-		start := len(r.text) - len(l.b)
-		l.skip()
-		from := len(r.text) - len(l.b)
-		r.gap(r.text[start:from])
-		t := l.token()
-		if len(t) == 0 {
-			return
+	for len(l.Rest) > 0 {
+		token := l.Scan()
+		if token.Kind == sqllex.Blank || token.Kind == sqllex.Comment {
+			r.gap(token)
+			continue
 		}
-		end := len(r.text) - len(l.b)
-		piece := r.text[from:end]
+		t, piece := withoutClosingQuote(token), token.Raw
 		text := false
 		switch {
 		case t[0] == '(':
@@ -120,7 +115,7 @@ func (r *redactor) scan(mode uint64) {
 			switch {
 			case within == 0 && r.called(&before):
 				within = depth
-			case within > 0 && typed == 0 && r.is(before[1], []string{"AS"}): // CAST(a AS CHAR(9))
+			case within > 0 && typed == 0 && r.is(before[1], "AS"): // CAST(a AS CHAR(9))
 				typed = depth
 			}
 		case t[0] == ')':
@@ -132,7 +127,8 @@ func (r *redactor) scan(mode uint64) {
 			}
 			depth--
 		case t[0] == '\'' || t[0] == '"' && !r.names:
-			if text = again || within > 0 || r.is(before[0], options) || r.is(before[0], []string{"BY", "AS", "USING"}) && r.is(before[1], []string{"IDENTIFIED"}) || secretText.Match(t[1:]); text {
+			text = again || within > 0 || r.followsOption(&before) || secretText.Match(t[1:])
+			if text {
 				piece, r.changed = append(append([]byte{t[0]}, hidden...), t[0]), true
 			}
 		case within > 0 && typed == 0 && t[0] >= '0' && t[0] <= '9':
@@ -149,43 +145,31 @@ func (r *redactor) scan(mode uint64) {
 	}
 }
 
-// is reports whether the token is one of the words, bare or a quoted name.
-func (r *redactor) is(t []byte, words []string) bool {
+// followsOption reports whether a string is the value of an option that takes a secret.
+func (r *redactor) followsOption(before *[4][]byte) bool {
+	identified := r.is(before[0], "BY", "AS", "USING") && r.is(before[1], "IDENTIFIED")
+	return identified || r.is(before[0], options...)
+}
+
+// is reports whether the token is one of the keywords, bare or a quoted name.
+func (r *redactor) is(t []byte, keywords ...string) bool {
 	s := strings.TrimLeft(string(t), "`[")
 	if r.names {
 		s = strings.TrimLeft(s, "\"")
 	}
-	return slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(s, w) })
+	return slices.ContainsFunc(keywords, func(w string) bool { return strings.EqualFold(s, w) })
 }
 
-// gap copies the whitespace and comments between two tokens. It empties
-// comments that hint at a secret.
-func (r *redactor) gap(g []byte) {
-	for len(g) > 0 {
-		n := 1
-		switch {
-		case bytes.HasPrefix(g, []byte("/*")):
-			l := lexer{b: g}
-			if l.executed() {
-				n = len(g) - len(l.b)
-				break
-			}
-			if n = bytes.Index(g[2:], []byte("*/")) + 4; n < 4 {
-				n = len(g)
-			}
-			if bodyHint.Match(g[:n]) {
-				r.out, r.changed, g = append(r.out, "/* "+hidden+" */"...), true, g[n:]
-				continue
-			}
-		case g[0] == '#' || bytes.HasPrefix(g, []byte("--")):
-			if n = bytes.IndexByte(g, '\n'); n < 0 {
-				n = len(g)
-			}
-			if bodyHint.Match(g[:n]) {
-				r.out, r.changed, g = append(r.out, "-- "+hidden...), true, g[n:]
-				continue
-			}
-		}
-		r.out, g = append(r.out, g[:n]...), g[n:]
+// gap copies white space or a comment. It empties a comment that hints at a secret.
+func (r *redactor) gap(t sqllex.Token) {
+	if t.Kind == sqllex.Blank || !bodyHint.Match(t.Raw) {
+		r.out = append(r.out, t.Raw...)
+		return
 	}
+	emptied := "-- " + hidden
+	if t.Raw[0] == '/' {
+		emptied = "/* " + hidden + " */"
+	}
+	r.out = append(r.out, emptied...)
+	r.changed = true
 }

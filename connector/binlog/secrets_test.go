@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -120,8 +121,8 @@ var secrets = map[string]string{
 // TestSecrets: no secret is published, whatever kind of statement holds it.
 func TestSecrets(t *testing.T) {
 	for sql, want := range secrets {
-		for _, mode := range []uint64{0, modeAnsiQuotes} {
-			if mode == modeAnsiQuotes && strings.Contains(sql, `"mysql://`) {
+		for _, mode := range []uint64{0, sqllex.ModeAnsiQuotes} {
+			if mode == sqllex.ModeAnsiQuotes && strings.Contains(sql, `"mysql://`) {
 				continue // an identifier then, which is no option's value
 			}
 			for _, maria := range []bool{false, true} {
@@ -132,7 +133,7 @@ func TestSecrets(t *testing.T) {
 			}
 		}
 	}
-	if got := published(t, `ALTER TABLE t CONNECTION='mysql://u:GEHEIM\', ADD b INT`, modeNoBackslashEscapes, false); got != "ALTER TABLE t CONNECTION='***', ADD b INT" {
+	if got := published(t, `ALTER TABLE t CONNECTION='mysql://u:GEHEIM\', ADD b INT`, sqllex.ModeNoBackslashEscapes, false); got != "ALTER TABLE t CONNECTION='***', ADD b INT" {
 		t.Errorf("NO_BACKSLASH_ESCAPES: %s", got)
 	}
 	for sql, want := range map[string]string{ // names in brackets
@@ -140,7 +141,7 @@ func TestSecrets(t *testing.T) {
 		"ALTER TABLE [t] [Password] = 'GEHEIM', [connection]'GEHEIM'":                    "ALTER TABLE [t] [Password] = '***', [connection]'***'",
 		"CREATE VIEW [v] AS SELECT [AES_DECRYPT](CAST([a] AS CHAR(9)), 'GEHEIM') FROM t": "CREATE VIEW [v] AS SELECT [AES_DECRYPT](CAST([a] AS CHAR(9)), '***') FROM t",
 	} {
-		for _, mode := range []uint64{modeMSSQL, modeMSSQL | modeAnsiQuotes} {
+		for _, mode := range []uint64{sqllex.ModeMSSQL, sqllex.ModeMSSQL | sqllex.ModeAnsiQuotes} {
 			if got := published(t, sql, mode, true); got != want {
 				t.Errorf("%s, mode %x\npublished as %s", sql, mode, got)
 			}
@@ -170,7 +171,7 @@ func TestNoSecrets(t *testing.T) {
 		`CREATE TABLE "password" ("id" INT, "secret" "x")`, `CREATE TABLE d."password" ("id" CHAR(9) DEFAULT 'x')`, `ALTER TABLE t CHANGE secret "pw" INT`, `CREATE VIEW v AS SELECT "password" AS "p" FROM t`,
 		`ALTER TABLE t ADD INDEX "crypt" (a(10))`,
 	} {
-		if got := published(t, sql, modeAnsiQuotes, true); got != sql {
+		if got := published(t, sql, sqllex.ModeAnsiQuotes, true); got != sql {
 			t.Errorf("ANSI_QUOTES: %s\npublished as %s", sql, got)
 		}
 	}

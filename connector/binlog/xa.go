@@ -343,7 +343,7 @@ func (m *Machine) stepReread(r *Raw, start, next uint64) error {
 
 // xaID returns the id in an XA statement, as events have it.
 func xaID(text []byte) (string, bool) {
-	l := lexer{b: text}
+	l := words{Rest: text}
 	l.next()
 	l.next()
 	part := func() ([]byte, bool) {

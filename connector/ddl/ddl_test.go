@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -254,9 +256,9 @@ func TestApply(t *testing.T) {
 		{mysql, "CREATE DEFINER=`a`@`b` TRIGGER tr BEFORE INSERT ON t FOR EACH ROW SET NEW.a=1", 0, ""},
 		{mysql, "CREATE TEMPORARY TABLE t (z INT)", 0, ""},
 		{mysql, "DROP /*!40005 TEMPORARY */ TABLE IF EXISTS `t`", 0, ""},
-		{mysql, `CREATE TABLE "n" ("a" INT)`, modeAnsiQuotes, "shop.n (a)"},
-		{maria, "CREATE TABLE [n]]x] ([a b] INT, [select] INT)", modeMSSQL, "shop.n]x (a b select)"},
-		{mysql, `CREATE TABLE n (e ENUM('a\',b'))`, modeNoBackslashEscapes, ""}, // it never ends
+		{mysql, `CREATE TABLE "n" ("a" INT)`, sqllex.ModeAnsiQuotes, "shop.n (a)"},
+		{maria, "CREATE TABLE [n]]x] ([a b] INT, [select] INT)", sqllex.ModeMSSQL, "shop.n]x (a b select)"},
+		{mysql, `CREATE TABLE n (e ENUM('a\',b'))`, sqllex.ModeNoBackslashEscapes, ""}, // it never ends
 		{mysql, "CREATE TABLE n (a INT) SELECT 1", 0, "shop.n ?"},
 		{mysql, "CREATE TABLE n (a INT) AS (SELECT 1)", 0, "shop.n ?"},
 		{mysql, "CREATE TABLE n (a INT) TABLE t", 0, "shop.n ?"},
@@ -491,7 +493,7 @@ func FuzzApply(f *testing.F) {
 		"CREATE TABLE t (b VARCHAR(0) CHARACTER ET latin1)",
 	} {
 		f.Add(sql, uint64(0), false, false)
-		f.Add(sql, uint64(modeAnsiQuotes|modeNoBackslashEscapes|modeOracle|modeRealAsFloat), true, true)
+		f.Add(sql, uint64(sqllex.ModeAnsiQuotes|sqllex.ModeNoBackslashEscapes|modeOracle|modeRealAsFloat), true, true)
 	}
 	f.Fuzz(func(t *testing.T, sql string, mode uint64, mariaDB, caseless bool) {
 		st := &Statement{Text: sql, Schema: "shop", SQLMode: mode, Charset: "utf8mb4"}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -124,7 +125,7 @@ func TestDescribe(t *testing.T) {
 			t.Errorf("%s\n got %s\nwant %s", c.sql, got, c.want)
 		}
 	}
-	if got := show(Describe(&Statement{Text: `DROP TABLE "a""b"`, Schema: "d", SQLMode: modeAnsiQuotes}, mysql)); got != `drop table d.a"b` {
+	if got := show(Describe(&Statement{Text: `DROP TABLE "a""b"`, Schema: "d", SQLMode: sqllex.ModeAnsiQuotes}, mysql)); got != `drop table d.a"b` {
 		t.Errorf("with ANSI_QUOTES: %s", got)
 	}
 	if got := show(Describe(&Statement{Text: "ALTER TABLE x.t RENAME u"}, mysql)); got != "rename table x.t -> x.u" {

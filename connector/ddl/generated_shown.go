@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 )
 
 // ShownColumn has COLUMN_NAME, GENERATION_EXPRESSION, COLUMN_DEFAULT and EXTRA of information_schema.COLUMNS.
@@ -38,7 +40,7 @@ func shownTokens(expression string, srv Server) []token {
 	if i := strings.IndexByte(expression, '\''); i > 0 && expression[i-1] == '\\' { // MySQL 8 escapes the whole text again
 		expression = unescapeShown.Replace(expression)
 	}
-	list, _ := tokens(expression, modeAnsiQuotes, srv)
+	list, _ := tokens(expression, sqllex.ModeAnsiQuotes, srv)
 	return list
 }
 
