@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // maxTables bounds the list of what a statement is about, which travels in a header (I9).
@@ -55,10 +55,10 @@ func appendChange(dst []byte, c *event.Change) []byte {
 		{"", c.Schema, c.Name}, {"old_", c.Old.Schema, c.Old.Name}, {"like_", c.Like.Schema, c.Like.Name}, {"on_", c.On.Schema, c.On.Name},
 	} {
 		if n.schema != "" {
-			dst = fmt.Appendf(dst, `,"%sdatabase":%s`, n.prefix, jsontext.Quote(n.schema))
+			dst = fmt.Appendf(dst, `,"%sdatabase":%s`, n.prefix, jsonwrite.Quote(n.schema))
 		}
 		if n.name != "" {
-			dst = fmt.Appendf(dst, `,"%sname":%s`, n.prefix, jsontext.Quote(n.name))
+			dst = fmt.Appendf(dst, `,"%sname":%s`, n.prefix, jsonwrite.Quote(n.name))
 		}
 	}
 	return append(dst, '}')

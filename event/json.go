@@ -10,7 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/bytetable"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Value types of MySQL's binary JSON. Source: MySQL, sql-common/json_binary.h.
@@ -67,13 +67,13 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 	switch {
 	case len(doc) == 0:
 		return append(dst, "null"...), nil
-	case doc[0] == JSONAsText && jsontext.Valid(doc[1:]):
+	case doc[0] == JSONAsText && jsonwrite.Valid(doc[1:]):
 		return appendOneLine(dst, doc[1:]), nil
 	case doc[0] == JSONAsText:
 		// MySQL 5.7 prints invalid JSON: it leaves the line breaks of base64
 		// values and, in early releases, U+001F unescaped.
 		text := bytes.ReplaceAll(doc[1:], []byte("\n"), []byte(`\n`))
-		if text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`)); !jsontext.Valid(text) {
+		if text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`)); !jsonwrite.Valid(text) {
 			return dst, errJSON
 		}
 		return appendOneLine(dst, text), nil
@@ -410,12 +410,12 @@ func (w *jsonWriter) temporal(typ byte, v int64) error {
 // quote writes a string of the document with the server's escapes. Bytes that
 // are not UTF-8 become U+FFFD.
 func (w *jsonWriter) quote(s []byte) {
-	if out, ok := jsontext.AppendPlain(w.dst, s); ok {
+	if out, ok := jsonwrite.AppendPlain(w.dst, s); ok {
 		w.dst = w.dst[:len(out)]
 		return
 	}
 	if !bytetable.ValidUTF8(s) {
 		s = appendValid(nil, s)
 	}
-	w.dst = append(jsontext.EscapeASCII(append(w.dst, '"'), s), '"')
+	w.dst = append(jsonwrite.EscapeASCII(append(w.dst, '"'), s), '"')
 }

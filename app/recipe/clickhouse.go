@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 )
@@ -53,7 +53,7 @@ func (c *column) converted(text string) string {
 
 // fieldText returns the expression for a field of a JSON object. The template defines __text.
 func fieldText(object, field string) string {
-	escaped := jsontext.AppendEscaped(nil, []byte(field))
+	escaped := jsonwrite.AppendEscaped(nil, []byte(field))
 	return fmt.Sprintf("__text(%s, %s)", object, ClickHouse.literal(string(escaped)))
 }
 
@@ -85,7 +85,7 @@ func (t *table) CurrentKeys() string {
 	var fields []string
 	var inRange string
 	for _, c := range t.Key {
-		fields = append(fields, regexp.QuoteMeta(jsontext.Quote(c.Name))+":(null|"+c.notation()+")")
+		fields = append(fields, regexp.QuoteMeta(jsonwrite.Quote(c.Name))+":(null|"+c.notation()+")")
 		if !c.Nullable && c.Type != "String" {
 			inRange += " AND " + c.converted(fieldText("_key", c.Name)) + " IS NOT NULL"
 		}

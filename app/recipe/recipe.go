@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
@@ -107,7 +107,7 @@ func (w *writer) render(out *strings.Builder) error {
 	case w.Target.usesJDBC():
 		file = "jdbc.tmpl"
 	}
-	functions := template.FuncMap{"name": w.Target.identifier, "text": w.Target.literal, "json": jsontext.Quote, "join": strings.Join, "contains": strings.Contains, "pattern": regexp.QuoteMeta}
+	functions := template.FuncMap{"name": w.Target.identifier, "text": w.Target.literal, "json": jsonwrite.Quote, "join": strings.Join, "contains": strings.Contains, "pattern": regexp.QuoteMeta}
 	page, err := template.New(file).Funcs(functions).ParseFS(templates, "*.tmpl")
 	if err != nil {
 		return err

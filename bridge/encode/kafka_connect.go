@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Kafka Connect schemas of Debezium's heartbeats and transaction metadata.
@@ -68,7 +68,7 @@ func (f *connectFormat) appendKey(dst, text []byte) []byte {
 	}
 	// The end of dst serves as scratch space for the payload.
 	start := len(dst)
-	dst = append(jsontext.AppendString(append(dst, `{"`+field+`":`...), text), '}')
+	dst = append(jsonwrite.AppendString(append(dst, `{"`+field+`":`...), text), '}')
 	return slices.Delete(appendConnect(dst, dst[start:], f.keySchema, f.Key), start, len(dst))
 }
 

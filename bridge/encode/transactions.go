@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -126,7 +126,7 @@ func (x *Writer) transactionEnd(e *event.Event, p *plan) error {
 
 func (c *transactionCounter) appendStatus(dst []byte, status string) []byte {
 	dst = append(append(append(dst, `{"status":"`...), status...), `","id":`...)
-	if dst = jsontext.AppendString(dst, c.id); status == "BEGIN" {
+	if dst = jsonwrite.AppendString(dst, c.id); status == "BEGIN" {
 		dst = append(dst, `,"event_count":null,"data_collections":null`...)
 	} else {
 		dst = c.appendCounts(dst)
@@ -143,7 +143,7 @@ func (c *transactionCounter) appendCounts(dst []byte) []byte {
 	dst = append(strconv.AppendInt(append(dst, `,"event_count":`...), total, 10), `,"data_collections":[`...)
 	for _, t := range c.Tables {
 		if n := t.Messages - t.Withheld; n > 0 {
-			dst = jsontext.AppendString(append(append(dst, separator...), `{"data_collection":`...), []byte(t.Name))
+			dst = jsonwrite.AppendString(append(append(dst, separator...), `{"data_collection":`...), []byte(t.Name))
 			dst, separator = append(strconv.AppendInt(append(dst, `,"event_count":`...), n, 10), '}'), ","
 		}
 	}

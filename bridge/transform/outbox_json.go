@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"strconv"
 
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Debezium expands a payload by inferring a Kafka Connect schema and writing
@@ -219,7 +219,7 @@ func (x *expansion) appendValue(dst []byte, v *jsonValue, t *jsonType) []byte {
 	case v.kind == jsonObject:
 		dst = append(dst, '{')
 		for i, name := range t.names {
-			dst = append(jsontext.AppendString(separate(dst, i), []byte(name)), ':')
+			dst = append(jsonwrite.AppendString(separate(dst, i), []byte(name)), ':')
 			dst = x.appendValue(dst, v.byName[name], t.byName[name])
 		}
 		return append(dst, '}')
@@ -247,7 +247,7 @@ func (x *expansion) appendSchema(dst []byte, t *jsonType, path string) []byte {
 			return dst
 		}
 	}
-	return append(jsontext.AppendString(append(dst, `],"optional":true,"name":`...), []byte(path)), '}')
+	return append(jsonwrite.AppendString(append(dst, `],"optional":true,"name":`...), []byte(path)), '}')
 }
 
 // separate appends the comma before item i of a list.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -114,7 +114,7 @@ func (o *Outbox) appendEnvelope(dst []byte, r *event.Row, expanded []byte) (_ []
 		dst, _, err = o.appendColumn(dst, r, &o.payload, formatJSON)
 	}
 	for i := 0; i < len(o.envelope) && err == nil; i++ {
-		dst = append(jsontext.AppendString(append(dst, ','), []byte(o.envelope[i].name)), ':')
+		dst = append(jsonwrite.AppendString(append(dst, ','), []byte(o.envelope[i].name)), ':')
 		dst, _, err = o.appendColumn(dst, r, &o.envelope[i], formatJSON)
 	}
 	return append(dst, '}'), err
@@ -126,10 +126,10 @@ func (o *Outbox) envelopeSchema(r *event.Row, payload []byte) []byte {
 		schema = nameField(append(append(schema, ','), c.schema...), c.name)
 	}
 	name, _ := o.AppendRoute([]byte(o.SchemaPrefix+"."+r.Table.Schema+"."+r.Table.Name+"."), r) // it has chosen the topic
-	return append(jsontext.AppendString(append(schema, `],"optional":false,"name":`...), append(name, ".Value"...)), '}')
+	return append(jsonwrite.AppendString(append(schema, `],"optional":false,"name":`...), append(name, ".Value"...)), '}')
 }
 
 // nameField turns the schema at the end of dst into a field of a struct.
 func nameField(dst []byte, name string) []byte {
-	return append(jsontext.AppendString(append(dst[:len(dst)-1], `,"field":`...), []byte(name)), '}')
+	return append(jsonwrite.AppendString(append(dst[:len(dst)-1], `,"field":`...), []byte(name)), '}')
 }

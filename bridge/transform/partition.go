@@ -12,7 +12,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
 	"github.com/binlogmq/binlogmq/sink"
@@ -268,11 +268,11 @@ func (r *partitionRule) appendValue(dst []byte, v *event.Value) ([]byte, error) 
 func asJavaNumber(text []byte, start int, c *event.Column) []byte {
 	switch c.Class { // a Value's text always parses
 	case event.ClassDecimal:
-		text = jsontext.AsJavaDecimal(text, start)
+		text = jsonwrite.AsJavaDecimal(text, start)
 	case event.ClassFloat:
-		text, _ = jsontext.AsJavaFloat(text, start, 32)
+		text, _ = jsonwrite.AsJavaFloat(text, start, 32)
 	case event.ClassDouble:
-		text, _ = jsontext.AsJavaFloat(text, start, 64)
+		text, _ = jsonwrite.AsJavaFloat(text, start, 64)
 	}
 	return text
 }

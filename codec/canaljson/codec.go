@@ -13,7 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Options selects value encodings. The zero value matches Canal.
@@ -147,9 +147,9 @@ func appendOrdinal(dst []byte, v *event.Value) ([]byte, error) {
 
 func (c *Codec) appendBytes(dst, b []byte) []byte {
 	if c.base64 {
-		return jsontext.AppendBase64(dst, b)
+		return jsonwrite.AppendBase64(dst, b)
 	}
-	return jsontext.AppendLatin1(dst, b)
+	return jsonwrite.AppendLatin1(dst, b)
 }
 
 // AppendKey implements [codec.Codec]. The key is a JSON object of the key
@@ -183,10 +183,10 @@ func (c *Codec) AppendDDL(dst []byte, e *event.Event) ([]byte, error) {
 
 func (c *Codec) appendDDL(dst []byte, e *event.Event, sql []byte) []byte {
 	schema, table := canaltype.StatementTable(e)
-	dst = appendGTID(fmt.Appendf(dst, `{"data":null,"database":%s,"es":%d`, jsontext.Quote(schema), e.Time/1000), e)
+	dst = appendGTID(fmt.Appendf(dst, `{"data":null,"database":%s,"es":%d`, jsonwrite.Quote(schema), e.Time/1000), e)
 	dst = fmt.Appendf(dst, `%d,"isDdl":true,"mysqlType":null,"old":null,"pkNames":null,"sql":`, e.Ordinal)
-	dst = jsontext.AppendString(dst, sql)
-	return fmt.Appendf(dst, `,"sqlType":null,"table":%s,"ts":%d,"type":"%s"}`, jsontext.Quote(table), commitTime(e), canaltype.StatementType(e.Stmt))
+	dst = jsonwrite.AppendString(dst, sql)
+	return fmt.Appendf(dst, `,"sqlType":null,"table":%s,"ts":%d,"type":"%s"}`, jsonwrite.Quote(table), commitTime(e), canaltype.StatementType(e.Stmt))
 }
 
 // wrap adds the location of the failing value to an error (I3).

@@ -8,7 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/canaltype"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // plan holds the data shared by all rows of a table.
@@ -28,9 +28,9 @@ func (c *Codec) plan(t *event.Table) (*plan, int) {
 	for i := range t.Columns {
 		col := &t.Columns[i]
 		p.columns[i] = jsonvalue.NewMember(col.Name, c.writer(col))
-		name := jsontext.Quote(col.Name) + ":"
+		name := jsonwrite.Quote(col.Name) + ":"
 		weight += jsonvalue.MemberBytes + len(name)
-		mysqlTypes = append(mysqlTypes, name+jsontext.Quote(col.SQLType))
+		mysqlTypes = append(mysqlTypes, name+jsonwrite.Quote(col.SQLType))
 		sqlTypes = append(sqlTypes, name+strconv.Itoa(canaltype.SQLType(col, c.labels)))
 	}
 	p.keys = p.columns
@@ -44,11 +44,11 @@ func (c *Codec) plan(t *event.Table) (*plan, int) {
 	}
 	pkNames := "null"
 	if len(t.Key) > 0 {
-		pkNames = jsontext.Array(t.Key, func(k int) string { return jsontext.Quote(t.Columns[k].Name) })
+		pkNames = jsonwrite.Array(t.Key, func(k int) string { return jsonwrite.Quote(t.Columns[k].Name) })
 	}
-	p.database = fmt.Appendf(nil, `],"database":%s,"es":`, jsontext.Quote(t.Schema))
+	p.database = fmt.Appendf(nil, `],"database":%s,"es":`, jsonwrite.Quote(t.Schema))
 	p.types = fmt.Appendf(nil, `,"isDdl":false,"mysqlType":{%s},"old":`, strings.Join(mysqlTypes, ","))
-	p.table = fmt.Appendf(nil, `,"pkNames":%s,"sql":"","sqlType":{%s},"table":%s,"ts":`, pkNames, strings.Join(sqlTypes, ","), jsontext.Quote(t.Name))
+	p.table = fmt.Appendf(nil, `,"pkNames":%s,"sql":"","sqlType":{%s},"table":%s,"ts":`, pkNames, strings.Join(sqlTypes, ","), jsonwrite.Quote(t.Name))
 	p.noKey = []byte(t.Schema + "." + t.Name)
 	return p, weight + len(p.database) + len(p.types) + len(p.table) + len(p.noKey)
 }

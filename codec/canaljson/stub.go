@@ -5,7 +5,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/canaltype"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // AppendStub implements [codec.Codec]. The digest is encoded like the value
@@ -16,7 +16,7 @@ func (c *Codec) AppendStub(dst []byte, r *event.Row, key []int, room int) ([]byt
 		digest, err := jsonvalue.Digest(s.Value, encoding == canaltype.UTF8 || encoding == canaltype.Raw)
 		switch encoding {
 		case canaltype.UTF8, canaltype.Text:
-			return jsontext.AppendString(nil, digest), err
+			return jsonwrite.AppendString(nil, digest), err
 		case canaltype.Raw, canaltype.Padded:
 			return c.appendBytes(nil, digest), err
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
@@ -135,7 +135,7 @@ func New(o Options) (*Codec, error) {
 	c.preciseUnsigned = mode("bigint.unsigned.handling.mode", o.BigintUnsigned, bigintModes) == 1
 	binary := mode("binary.handling.mode", o.Binary, binaryModes)
 	c.binaryText = binary > 0
-	c.appendBinary = [...]func(dst, content []byte) []byte{jsontext.AppendBase64, jsontext.AppendBase64, appendBase64URL, appendHex}[binary]
+	c.appendBinary = [...]func(dst, content []byte) []byte{jsonwrite.AppendBase64, jsonwrite.AppendBase64, appendBase64URL, appendHex}[binary]
 	c.fail = mode("event.converting.failure.handling.mode", o.Failure, failureModes) == 1
 	c.truncates = mode("skipped.operations", o.Skipped, skippedModes) == 1 && o.Unwrap == nil && !o.Avro
 	c.keys, c.keyField = mode("key.converter", o.KeyConverter, keyConverters), o.KeyField
@@ -190,12 +190,12 @@ func (c *Codec) With(safeguards codec.Safeguards) codec.Codec {
 }
 
 func appendBase64URL(dst, content []byte) []byte {
-	dst = jsontext.Reserve(dst, base64.URLEncoding.EncodedLen(len(content))+2)
+	dst = jsonwrite.Reserve(dst, base64.URLEncoding.EncodedLen(len(content))+2)
 	return append(base64.URLEncoding.AppendEncode(append(dst, '"'), content), '"')
 }
 
 func appendHex(dst, content []byte) []byte {
-	dst = jsontext.Reserve(dst, hex.EncodedLen(len(content))+2)
+	dst = jsonwrite.Reserve(dst, hex.EncodedLen(len(content))+2)
 	return append(hex.AppendEncode(append(dst, '"'), content), '"')
 }
 
@@ -266,7 +266,7 @@ func (c *Codec) closeEnvelope(dst []byte, p *plan, r *event.Row, op byte) []byte
 	dst = c.appendSource(dst, e, t, connectorOf(e), db, p.table, r.Ordinal-e.Ordinal)
 	if len(r.Query) > 0 {
 		dst = dst[:len(dst)-len("null}")] // query is the last field
-		dst = append(jsontext.AppendString(dst, r.Query), '}')
+		dst = append(jsonwrite.AppendString(dst, r.Query), '}')
 	}
 	dst = append(c.appendTransaction(dst, r), `,"op":"`...)
 	dst = append(dst, op)
@@ -346,7 +346,7 @@ func (c *Codec) appendSource(dst []byte, e *event.Event, t times, connector, db,
 		dst = append(dst, `","file":`...)
 	}
 	dst = append(dst, '"')
-	dst = jsontext.AppendEscaped(dst, []byte(e.File))
+	dst = jsonwrite.AppendEscaped(dst, []byte(e.File))
 	dst = append(dst, `","pos":`...)
 	dst = inttext.AppendUint(dst, e.Start)
 	dst = append(dst, `,"row":`...)
@@ -390,13 +390,13 @@ func (c *Codec) appendDDL(dst []byte, e *event.Event, sql []byte, definitions bo
 	}
 	dst = append(dst, `{"source":`...)
 	db := sourceDB(`"false"`, schema)
-	name := fmt.Appendf(nil, `,"table":%s,"server_id":`, jsontext.QuoteOrNull(table))
+	name := fmt.Appendf(nil, `,"table":%s,"server_id":`, jsonwrite.QuoteOrNull(table))
 	var buf [72]byte
 	t := digitsOfTime(&buf, commitTime(e))
 	dst = c.appendSource(dst, e, t, connector, db, name, 0)
 	dst = append(append(dst, `,"ts_ms":`...), t.ms...)
 	dst = quoted(append(dst, `,"databaseName":`...), schema)
-	dst = jsontext.AppendString(append(dst, `,"schemaName":null,"ddl":`...), sql)
+	dst = jsonwrite.AppendString(append(dst, `,"schemaName":null,"ddl":`...), sql)
 	dst = append(dst, `,"tableChanges":[`...)
 	if e.Stmt != nil {
 		comma, room := "", codec.MaxDefinitions
@@ -407,7 +407,7 @@ func (c *Codec) appendDDL(dst []byte, e *event.Event, sql []byte, definitions bo
 				continue
 			}
 			id := identifier(change.Schema) + "." + identifier(change.Name)
-			dst = fmt.Appendf(dst, `%s{"type":"%s","id":%s,"table":`, comma, kind, jsontext.Quote(id))
+			dst = fmt.Appendf(dst, `%s{"type":"%s","id":%s,"table":`, comma, kind, jsonwrite.Quote(id))
 			at := len(dst)
 			if _, after := e.Stmt.Definition(change.Schema, change.Name); definitions && after != nil {
 				dst = appendDefinition(dst, after)

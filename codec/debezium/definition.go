@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
@@ -18,7 +18,7 @@ func appendDefinition(dst []byte, d *event.Definition) []byte {
 		columns[i] = columnDefinition(&d.Columns[i], i+1)
 	}
 	return fmt.Appendf(dst, `{"defaultCharsetName":%s,"primaryKeyColumnNames":%s,"columns":[%s],"comment":null}`,
-		jsontext.QuoteOrNull(d.Charset), jsontext.Array(d.PrimaryKey(), jsontext.Quote), strings.Join(columns, ","))
+		jsonwrite.QuoteOrNull(d.Charset), jsonwrite.Array(d.PrimaryKey(), jsonwrite.Quote), strings.Join(columns, ","))
 }
 
 const columnFormat = `{"name":%s,"jdbcType":%d,"nativeType":null,"typeName":%s,"typeExpression":%s,` +
@@ -29,15 +29,15 @@ func columnDefinition(c *event.DefinedColumn, position int) string {
 	typeName, length, scale := typeOf(c)
 	charset, optional, values := "null", "null", "null"
 	if c.Charset != "binary" {
-		charset = jsontext.QuoteOrNull(c.Charset)
+		charset = jsonwrite.QuoteOrNull(c.Charset)
 	}
 	if !c.Unsure {
 		optional = strconv.FormatBool(c.Nullable)
 	}
 	if c.Members != nil {
-		values = jsontext.Array(c.Members, func(m string) string { return jsontext.Quote("'" + strings.ReplaceAll(m, "'", "''") + "'") })
+		values = jsonwrite.Array(c.Members, func(m string) string { return jsonwrite.Quote("'" + strings.ReplaceAll(m, "'", "''") + "'") })
 	}
-	return fmt.Sprintf(columnFormat, jsontext.Quote(c.Name), jdbcType(c.Type), jsontext.Quote(typeName), jsontext.Quote(typeName),
+	return fmt.Sprintf(columnFormat, jsonwrite.Quote(c.Name), jdbcType(c.Type), jsonwrite.Quote(typeName), jsonwrite.Quote(typeName),
 		charset, numberOrNull(length), numberOrNull(scale), position, optional, values)
 }
 

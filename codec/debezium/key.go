@@ -7,7 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Indexes of keyConverters.
@@ -101,7 +101,7 @@ func (c *Codec) appendJSONKey(dst []byte, p *plan, r *event.Row, key []int) (_ [
 		dst = append(dst, '}')
 	}
 	if c.exactKeys {
-		dst = jsontext.EscapeLikeJackson(dst, first)
+		dst = jsonwrite.EscapeLikeJackson(dst, first)
 	}
 	return dst, nil
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // KeyHeaders implements [codec.KeyLinker].
@@ -89,5 +89,5 @@ func (c *Codec) appendJavaText(dst []byte, v *event.Value, col *column) ([]byte,
 	if err != nil || !c.exactKeys || col.encoding != unscaled {
 		return dst, err
 	}
-	return jsontext.AsJavaDecimal(dst, at), nil
+	return jsonwrite.AsJavaDecimal(dst, at), nil
 }

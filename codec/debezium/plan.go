@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/loss"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
@@ -128,7 +128,7 @@ const (
 	ddlKeyTail = `.SchemaChangeKey","version":1},"payload":`
 )
 
-func quoted(dst []byte, s string) []byte { return jsontext.AppendString(dst, []byte(s)) }
+func quoted(dst []byte, s string) []byte { return jsonwrite.AppendString(dst, []byte(s)) }
 
 func (c *Codec) newPlan(t *event.Table) (*plan, int) {
 	p := &plan{columns: make([]column, len(t.Columns)), image: make(jsonvalue.Object, len(t.Columns)), keyField: -1}

@@ -4,7 +4,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // AppendStub implements [codec.Codec]. The digest replaces a column's text,
@@ -22,9 +22,9 @@ func (c *Codec) AppendStub(dst []byte, r *event.Row, key []int, room int) ([]byt
 		case encoding == blob:
 			return c.appendBinary(nil, digest), err
 		case encoding == geometry:
-			return append(jsontext.AppendBase64([]byte(`{"wkb":`), digest), `,"srid":null}`...), err
+			return append(jsonwrite.AppendBase64([]byte(`{"wkb":`), digest), `,"srid":null}`...), err
 		}
-		return jsontext.AppendString(nil, digest), err
+		return jsonwrite.AppendString(nil, digest), err
 	})
 }
 

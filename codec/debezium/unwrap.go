@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/envelope"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // DeletedField marks deleted rows in the rewrite modes of [config.Unwrap].
@@ -117,7 +117,7 @@ func (c *Codec) appendMetadataJSON(dst []byte, kind envelope.Kind, r *event.Row)
 	case !ok:
 		return append(dst[:at], "null"...)
 	case kind.IsText():
-		return jsontext.Close(dst, at+1)
+		return jsonwrite.Close(dst, at+1)
 	}
 	return dst
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
@@ -55,7 +55,7 @@ func (c *Codec) writer(source *event.Column, col *column) jsonvalue.Writer {
 				return c.invalid(dst[:at], v, col)
 			}
 			if err == nil && col.pattern != nil {
-				return jsontext.Close(dst, at+1), nil // its literals may need escapes
+				return jsonwrite.Close(dst, at+1), nil // its literals may need escapes
 			}
 			return append(dst, '"'), err
 		}
@@ -120,13 +120,13 @@ func appendBits(dst []byte, v *event.Value) ([]byte, error) {
 	var b [8]byte
 	n := copy(b[:], v.Raw())
 	slices.Reverse(b[:n])
-	return jsontext.AppendBase64(dst, b[:n]), nil
+	return jsonwrite.AppendBase64(dst, b[:n]), nil
 }
 
 func (col *column) appendSet(dst []byte, v *event.Value) ([]byte, error) {
 	at := len(dst) + 1
 	dst, err := v.AppendText(col.appendSetComma(append(dst, '"'), v))
-	return jsontext.Close(dst, at), err
+	return jsonwrite.Close(dst, at), err
 }
 
 // appendSetComma starts a SET. Unlike the server, Debezium writes a comma after
@@ -170,7 +170,7 @@ func (c *Codec) invalid(dst []byte, v *event.Value, col *column) ([]byte, error)
 		return append(dst, "null"...), nil
 	}
 	if col.pattern != nil {
-		return jsontext.AppendString(dst, col.pattern.Append(nil, time.Unix(0, 0))), nil
+		return jsonwrite.AppendString(dst, col.pattern.Append(nil, time.Unix(0, 0))), nil
 	}
 	return append(dst, col.encoding.epoch()...), nil
 }
@@ -304,7 +304,7 @@ func clockOf(s []byte) (int64, error) {
 func appendUnscaled(dst []byte, v *event.Value) ([]byte, error) {
 	var buf [32]byte
 	dst, n, err := unscaledBytes(dst, v, &buf)
-	return jsontext.AppendBase64(dst, n), err
+	return jsonwrite.AppendBase64(dst, n), err
 }
 
 // unscaledBytes writes the digits of a DECIMAL or BIGINT UNSIGNED into buf as
@@ -389,7 +389,7 @@ func appendGeometry(dst []byte, v *event.Value, col *column) ([]byte, error) {
 			return nil, fmt.Errorf("column %q: %w", v.Column().Name, err)
 		}
 	}
-	dst = jsontext.AppendBase64(append(dst, `"wkb":`...), wkb)
+	dst = jsonwrite.AppendBase64(append(dst, `"wkb":`...), wkb)
 	if srid == 0 {
 		return append(dst, `,"srid":null}`...), nil
 	}

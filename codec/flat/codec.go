@@ -14,7 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/pgname"
 )
 
@@ -79,7 +79,7 @@ func New(o Options) (*Codec, error) {
 }
 
 // label returns `,"name":`.
-func label(name string) []byte { return append(jsontext.AppendString([]byte{','}, []byte(name)), ':') }
+func label(name string) []byte { return append(jsonwrite.AppendString([]byte{','}, []byte(name)), ':') }
 
 // WritesJSON implements [codec.JSONWriter].
 func (c *Codec) WritesJSON() bool { return true }

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // metadataWriter appends the JSON value of a metadata field.
@@ -27,7 +27,7 @@ var metadataWriters = map[string]metadataWriter{
 }
 
 func appendString(dst []byte, s string) []byte {
-	return jsontext.Close(append(append(dst, '"'), s...), len(dst)+1)
+	return jsonwrite.Close(append(append(dst, '"'), s...), len(dst)+1)
 }
 
 func appendOperation(dst []byte, r *event.Row) []byte {

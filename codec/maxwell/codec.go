@@ -16,7 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Options configures a [Codec].
@@ -99,7 +99,7 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 		head := p.head[r.Op]
 		if len(r.Query) > 0 { // between table and type
 			dst = append(dst, p.key...)
-			dst = jsontext.AppendString(append(dst, `,"query":`...), r.Query)
+			dst = jsonwrite.AppendString(append(dst, `,"query":`...), r.Query)
 			head = head[len(p.key):]
 		}
 		dst = append(dst, head...)
@@ -163,7 +163,7 @@ func (c *Codec) appendMeta(dst []byte, r *event.Row) []byte {
 	}
 	if c.BinlogPosition {
 		dst = append(dst, `,"position":`...)
-		dst = jsontext.AppendString(dst, []byte(e.File))
+		dst = jsonwrite.AppendString(dst, []byte(e.File))
 		dst[len(dst)-1] = ':'
 		dst = inttext.AppendUint(dst, e.Start)
 		dst = append(dst, '"')
@@ -256,7 +256,7 @@ func zeroDate(s []byte) bool {
 func setWriter(col *event.Column) jsonvalue.Writer {
 	var members [][]byte // `,"value"` each
 	for _, m := range col.Members {
-		members = append(members, jsontext.AppendString([]byte{','}, []byte(m)))
+		members = append(members, jsonwrite.AppendString([]byte{','}, []byte(m)))
 	}
 	return func(dst []byte, v *event.Value) ([]byte, error) { return appendSet(dst, v, members) }
 }
@@ -288,8 +288,8 @@ func appendLikely(dst []byte, v *event.Value) ([]byte, error) {
 		return nil, err
 	}
 	doc := dst[at:]
-	if !jsontext.Valid(doc) {
-		return jsontext.Close(dst, at), nil
+	if !jsonwrite.Valid(doc) {
+		return jsonwrite.Close(dst, at), nil
 	}
 	// Shift the text over the quote. Line breaks occur only between tokens, so
 	// replacing them keeps the message on one line.
@@ -324,7 +324,7 @@ func appendGeometry(dst []byte, v *event.Value, warning *loss.Warning) ([]byte, 
 func (c *Codec) AppendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 	out, err := c.appendKey(dst, r, key)
 	if c.ExactKeys && err == nil {
-		out = jsontext.EscapeLikeJackson(out, len(dst))
+		out = jsonwrite.EscapeLikeJackson(out, len(dst))
 	}
 	return out, err
 }
@@ -367,7 +367,7 @@ func (c *Codec) appendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 			return nil, wrap(r, err)
 		}
 		if c.ExactKeys && v.Column().Class == event.ClassDecimal {
-			dst = jsontext.AsJavaDecimal(dst, start)
+			dst = jsonwrite.AsJavaDecimal(dst, start)
 		}
 		if c.array {
 			dst = append(dst, '}')
@@ -400,16 +400,16 @@ func (c *Codec) appendDDL(dst []byte, e *event.Event, sql []byte, definitions bo
 	case first.Object == event.ObjectTable || first.Object == event.ObjectTemporary:
 		name.Name = first.Name
 	}
-	dst = fmt.Appendf(dst, `{"type":"%s","database":%s`, ddlType(first), jsontext.Quote(name.Schema))
+	dst = fmt.Appendf(dst, `{"type":"%s","database":%s`, ddlType(first), jsonwrite.Quote(name.Schema))
 	if name.Name != "" {
-		dst = fmt.Appendf(dst, `,"table":%s`, jsontext.Quote(name.Name))
+		dst = fmt.Appendf(dst, `,"table":%s`, jsonwrite.Quote(name.Name))
 	}
 	if definitions && first.Object == event.ObjectTable {
 		dst = appendDefinitions(dst, e.Stmt, name)
 	}
-	dst = jsontext.AppendString(fmt.Appendf(dst, `,"ts":%d,"sql":`, e.Time/1000), sql)
+	dst = jsonwrite.AppendString(fmt.Appendf(dst, `,"ts":%d,"sql":`, e.Time/1000), sql)
 	if c.BinlogPosition {
-		dst = fmt.Appendf(dst, `,"position":%s`, jsontext.Quote(fmt.Sprintf("%s:%d", e.File, e.Start)))
+		dst = fmt.Appendf(dst, `,"position":%s`, jsonwrite.Quote(fmt.Sprintf("%s:%d", e.File, e.Start)))
 	}
 	if c.GTIDPosition {
 		dst = appendGTID(dst, e)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // appendDefinitions appends old, what an altered table was, and def, what the statement made of it, as far as they are known.
@@ -41,8 +41,8 @@ func appendDefinitions(dst []byte, s *event.Statement, name event.Name) []byte {
 
 func appendDefinition(dst []byte, d *event.Definition, name event.Name) []byte {
 	return fmt.Appendf(dst, `{"database":%s,"charset":%s,"table":%s,"columns":%s,"primary-key":%s}`,
-		jsontext.Quote(name.Schema), jsontext.QuoteOrNull(d.Charset), jsontext.Quote(name.Name),
-		jsontext.Array(d.Columns, columnDefinition), jsontext.Array(d.PrimaryKey(), jsontext.Quote))
+		jsonwrite.Quote(name.Schema), jsonwrite.QuoteOrNull(d.Charset), jsonwrite.Quote(name.Name),
+		jsonwrite.Array(d.Columns, columnDefinition), jsonwrite.Array(d.PrimaryKey(), jsonwrite.Quote))
 }
 
 func columnDefinition(c event.DefinedColumn) string {
@@ -53,13 +53,13 @@ func columnDefinition(c event.DefinedColumn) string {
 	case "time", "datetime", "timestamp":
 		detail = `,"column-length":` + strconv.FormatUint(c.Fraction, 10)
 	case "enum", "set":
-		detail = `,"enum-values":` + jsontext.Array(c.Members, jsontext.Quote)
+		detail = `,"enum-values":` + jsonwrite.Array(c.Members, jsonwrite.Quote)
 	case "binary", "varbinary", "tinyblob", "blob", "mediumblob", "longblob":
 		detail = `,"charset":"binary"`
 	default:
 		if c.Charset != "" {
-			detail = `,"charset":` + jsontext.Quote(c.Charset)
+			detail = `,"charset":` + jsonwrite.Quote(c.Charset)
 		}
 	}
-	return fmt.Sprintf(`{"type":%s,"name":%s%s}`, jsontext.Quote(c.Type), jsontext.Quote(c.Name), detail)
+	return fmt.Sprintf(`{"type":%s,"name":%s%s}`, jsonwrite.Quote(c.Type), jsonwrite.Quote(c.Name), detail)
 }

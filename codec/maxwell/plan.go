@@ -6,7 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/pgname"
 )
 
@@ -78,8 +78,8 @@ func (c *Codec) newPlan(t *event.Table, decimalStrings bool) (*plan, int) {
 		p.encodings[i] = enc
 		p.columns[i] = jsonvalue.NewMember(name, c.writer(col, enc, c.losses.Column(t, i)))
 		lower := strings.ToLower(col.Name)
-		p.keyName[i] = fmt.Appendf(nil, `,%s:`, jsontext.Quote("pk."+lower))
-		p.arrName[i] = fmt.Appendf(nil, `,{%s:`, jsontext.Quote(lower))
+		p.keyName[i] = fmt.Appendf(nil, `,%s:`, jsonwrite.Quote("pk."+lower))
+		p.arrName[i] = fmt.Appendf(nil, `,{%s:`, jsonwrite.Quote(lower))
 		weight += 2*jsonvalue.MemberBytes + 150 + 5*len(col.Name)
 		if col.Class == event.ClassSet {
 			for _, m := range col.Members {
@@ -87,14 +87,14 @@ func (c *Codec) newPlan(t *event.Table, decimalStrings bool) (*plan, int) {
 			}
 		}
 	}
-	schema, table := jsontext.Quote(t.Schema), jsontext.Quote(t.Name)
+	schema, table := jsonwrite.Quote(t.Schema), jsonwrite.Quote(t.Name)
 	p.key = fmt.Appendf(nil, `{"database":%s,"table":%s`, schema, table)
 	p.array = fmt.Appendf(nil, `[%s,%s,[`, schema, table)
 	for op := event.Insert; op <= event.Delete; op++ {
 		p.head[op] = fmt.Appendf(nil, `%s,"type":"%s","ts":`, p.key, op)
 	}
 	p.read = fmt.Appendf(nil, `%s,"type":"bootstrap-insert","ts":`, p.key)
-	p.pkNames = []byte(jsontext.Array(t.Key, func(k int) string { return jsontext.Quote(t.Columns[k].Name) }))
+	p.pkNames = []byte(jsonwrite.Array(t.Key, func(k int) string { return jsonwrite.Quote(t.Columns[k].Name) }))
 	return p, weight + 7*(len(t.Schema)+len(t.Name)+40)
 }
 

@@ -4,7 +4,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // AppendStub implements [codec.Codec]. The digest is text, base64 or nested
@@ -20,9 +20,9 @@ func (p *plan) stub(s *codec.Span) ([]byte, error) {
 	digest, err := jsonvalue.Digest(s.Value, encoding == utf8 || encoding == geometry)
 	switch encoding {
 	case utf8, text, geometry:
-		return jsontext.AppendString(nil, digest), err
+		return jsonwrite.AppendString(nil, digest), err
 	case blob:
-		return jsontext.AppendBase64(nil, digest), err
+		return jsonwrite.AppendBase64(nil, digest), err
 	case bytea:
 		return appendHex(nil, digest), err
 	case document, likely:

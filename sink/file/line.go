@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -16,14 +16,14 @@ const lineStart = `{"topic":`
 // appendLine appends m's line, with its line end.
 func appendLine(dst []byte, m *sink.Message) []byte {
 	dst = append(dst, lineStart...)
-	dst = jsontext.AppendString(dst, []byte(m.Topic))
+	dst = jsonwrite.AppendString(dst, []byte(m.Topic))
 	switch {
 	case m.Key == nil:
 		dst = append(dst, `,"key":null`...)
 	case utf8.Valid(m.Key):
-		dst = jsontext.AppendString(append(dst, `,"key":`...), m.Key)
+		dst = jsonwrite.AppendString(append(dst, `,"key":`...), m.Key)
 	default:
-		dst = jsontext.AppendBase64(append(dst, `,"key_base64":`...), m.Key)
+		dst = jsonwrite.AppendBase64(append(dst, `,"key_base64":`...), m.Key)
 	}
 	switch {
 	case m.Value == nil:
@@ -31,16 +31,16 @@ func appendLine(dst []byte, m *sink.Message) []byte {
 	case isLine(m) && string(m.Value) != "null":
 		dst = append(append(dst, `,"value":`...), m.Value...)
 	default:
-		dst = jsontext.AppendBase64(append(dst, `,"value_base64":`...), m.Value)
+		dst = jsonwrite.AppendBase64(append(dst, `,"value_base64":`...), m.Value)
 	}
 	dst = append(dst, `,"headers":{`...)
 	for i := range m.Headers {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = jsontext.AppendString(dst, []byte(m.Headers[i].Name))
+		dst = jsonwrite.AppendString(dst, []byte(m.Headers[i].Name))
 		dst = append(dst, ':')
-		dst = jsontext.AppendString(dst, m.Headers[i].Value)
+		dst = jsonwrite.AppendString(dst, m.Headers[i].Value)
 	}
 	dst = append(dst, `},"sequence":`...)
 	dst = inttext.AppendInt(dst, m.Sequence)
@@ -59,7 +59,7 @@ func appendValue(dst []byte, m *sink.Message) []byte {
 		_ = json.Compact(&b, m.Value) // it is valid
 		dst = append(dst, b.Bytes()...)
 	default:
-		dst = jsontext.AppendBase64(dst, m.Value)
+		dst = jsonwrite.AppendBase64(dst, m.Value)
 	}
 	return append(dst, '\n')
 }
@@ -71,7 +71,7 @@ func isLine(m *sink.Message) bool {
 	if len(v) == 0 || v[0] <= ' ' || v[len(v)-1] <= ' ' {
 		return false
 	}
-	if !m.JSON && (bytes.ContainsRune(v, '\n') || bytes.ContainsRune(v, '\r') || !jsontext.Valid(v)) {
+	if !m.JSON && (bytes.ContainsRune(v, '\n') || bytes.ContainsRune(v, '\r') || !jsonwrite.Valid(v)) {
 		return false
 	}
 	return m.UTF8 || utf8.Valid(v)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 	"github.com/binlogmq/binlogmq/sink"
@@ -158,7 +158,7 @@ func (s *Sink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
 			return i, err
 		}
 		if size > groupBytes {
-			s.lines = jsontext.Reserve(s.lines, int(size)+len(m.Topic)) // I9: allocate large messages once
+			s.lines = jsonwrite.Reserve(s.lines, int(size)+len(m.Topic)) // I9: allocate large messages once
 		}
 		if s.opt.ValuesOnly {
 			s.lines = appendValue(s.lines, m)

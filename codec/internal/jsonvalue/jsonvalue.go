@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // packed reports whether values of the column are stored packed (MariaDB's COMPRESSED), so that
@@ -53,12 +53,12 @@ func AppendJavaFloat(dst []byte, v *event.Value) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jsontext.AsJavaFloat(dst, at, bits)
+	return jsonwrite.AsJavaFloat(dst, at, bits)
 }
 
 // AppendBase64 appends the content of a byte string in base64, in quotes.
 func AppendBase64(dst []byte, v *event.Value) ([]byte, error) {
-	return AppendEncoded(dst, v, jsontext.AppendBase64)
+	return AppendEncoded(dst, v, jsonwrite.AppendBase64)
 }
 
 // AppendEncoded appends the content of a value as encode writes it.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Member writes one column of an [Object].
@@ -22,7 +22,7 @@ const MemberBytes = int(unsafe.Sizeof(Member{})) + 48
 
 // NewMember returns a member whose values go through write, unless they are NULL.
 func NewMember(name string, write Writer) Member {
-	m := Member{write: write, name: append(jsontext.AppendString([]byte{','}, []byte(name)), ':')}
+	m := Member{write: write, name: append(jsonwrite.AppendString([]byte{','}, []byte(name)), ':')}
 	copy(m.short[:], m.name)
 	return m
 }

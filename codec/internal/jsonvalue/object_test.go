@@ -8,7 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // The reference has the general writers, no spare capacity, and records spans.
@@ -30,7 +30,7 @@ func TestShortcutsEqualTheGeneralPath(t *testing.T) {
 		var values []event.Value
 		for i := range table.Columns {
 			c, name := &table.Columns[i], strings.Repeat("n", random.IntN(40))
-			chosen, reference := String(c), escaped(jsontext.Close)
+			chosen, reference := String(c), escaped(jsonwrite.Close)
 			if c.Class == event.ClassInt && random.IntN(2) == 0 {
 				chosen = AppendQuotedInt
 			} else if c.Class == event.ClassInt || c.Class == event.ClassUint {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
@@ -92,17 +92,17 @@ func String(c *event.Column) Writer {
 		if UTF8(c) {
 			return appendUTF8
 		}
-		return escaped(jsontext.CloseUTF8) // converted text is always valid
+		return escaped(jsonwrite.CloseUTF8) // converted text is always valid
 	case c.Class == event.ClassEnum && !slices.ContainsFunc(c.Members, needsEscaping):
 		return Quoted(time.UTC)
 	}
-	return escaped(jsontext.Close)
+	return escaped(jsonwrite.Close)
 }
 
-func needsEscaping(s string) bool { return string(jsontext.AppendEscaped(nil, []byte(s))) != s }
+func needsEscaping(s string) bool { return string(jsonwrite.AppendEscaped(nil, []byte(s))) != s }
 
 func appendUTF8(dst []byte, v *event.Value) ([]byte, error) {
-	return jsontext.AppendString(dst, v.Raw()), nil
+	return jsonwrite.AppendString(dst, v.Raw()), nil
 }
 
 // escaped returns a writer that appends a value's text, and lets finish escape it.

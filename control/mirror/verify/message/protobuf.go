@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Field numbers from CanalProtocol.proto and EntryProtocol.proto.
@@ -46,7 +46,7 @@ func (d *Decoder) parseProtobuf(packet []byte) (malformed error) {
 	err := canalwire.Fields(get(change, changeRow).Bytes, func(column canalwire.Field) error {
 		f := Field{Name: get(column.Bytes, columnName).Bytes}
 		if start := len(d.text); get(column.Bytes, columnNull).Varint == 0 {
-			d.text = jsontext.AppendString(d.text, get(column.Bytes, columnValue).Bytes)
+			d.text = jsonwrite.AppendString(d.text, get(column.Bytes, columnValue).Bytes)
 			f.Value = d.text[start:]
 		}
 		switch column.Number {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 )
 
 // Type is a Kafka Connect schema, as JsonConverter writes it.
@@ -135,9 +135,9 @@ func (t *Type) attributes() string {
 func (t *Type) defaultValue() string {
 	var content []byte
 	if t.Type == "bytes" && json.Unmarshal(t.Default, &content) == nil {
-		return string(jsontext.AppendLatin1(nil, content))
+		return string(jsonwrite.AppendLatin1(nil, content))
 	}
 	return string(t.Default)
 }
 
-func quote(s string) string { return string(jsontext.AppendString(nil, []byte(s))) }
+func quote(s string) string { return string(jsonwrite.AppendString(nil, []byte(s))) }

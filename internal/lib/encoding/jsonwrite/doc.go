@@ -1,4 +1,4 @@
-// Package jsontext appends JSON strings to byte slices.
+// Package jsonwrite appends JSON strings to byte slices.
 //
 // It exists because the codecs write JSON by appending: no reflection, no
 // encoder state, no allocation beyond the growth of the destination. Strings
@@ -10,4 +10,4 @@
 //
 // The package starts no goroutine, keeps no state and never fails: whatever the
 // bytes are, the result is a valid JSON string in valid UTF-8.
-package jsontext
+package jsonwrite

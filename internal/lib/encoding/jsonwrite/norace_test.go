@@ -1,5 +1,5 @@
 //go:build !race
 
-package jsontext
+package jsonwrite
 
 const growths = 1

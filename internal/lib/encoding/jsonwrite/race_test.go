@@ -1,6 +1,6 @@
 //go:build race
 
-package jsontext
+package jsonwrite
 
 // With the race detector the compiler makes what a slice is to grow by before it grows it.
 const growths = 2
