@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"time"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/position"
@@ -19,7 +20,7 @@ const roleInterval = 250 * time.Millisecond
 // wroteAsReplica returns binlog.Options.Harmless. A primary may write to other tables all the time,
 // so its rows cause no further question unless the watcher sees it become a replica.
 func (r *reader) wroteAsReplica(ctx context.Context, look *schemaSource) func(*event.Txn, bool) (bool, error) {
-	own, err := event.ParseUUID(look.sv.UUID)
+	own, err := uuid.Parse(look.sv.UUID)
 	if err != nil || !look.sv.HasMySQLGTIDs() {
 		return nil
 	}

@@ -1,6 +1,9 @@
 package event
 
-import "slices"
+import (
+	"slices"
+	"uuid"
+)
 
 // Errant lists the MySQL transactions that a replica wrote by itself, and that another server need
 // not have. A position includes such a GTID only on a server that has that very transaction.
@@ -77,7 +80,7 @@ func (p *Position) Forgive(has GTIDSet) {
 }
 
 // From returns the transactions that originated on the MySQL server with that UUID.
-func (s GTIDSet) From(uuid string) GTIDSet {
+func (s GTIDSet) From(server string) GTIDSet {
 	own := s.Clone().mysql
-	return GTIDSet{mysql: slices.DeleteFunc(own, func(m sidSet) bool { return FormatUUID(m.sid) != uuid })}
+	return GTIDSet{mysql: slices.DeleteFunc(own, func(m sidSet) bool { return uuid.UUID(m.sid).String() != server })}
 }

@@ -2,6 +2,7 @@ package event_test
 
 import (
 	"testing"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -9,7 +10,7 @@ import (
 var primary, replica = [16]byte{1}, [16]byte{2}
 
 func readOnReplica(at *event.Position, sid [16]byte, seq uint64, harmless bool) {
-	txn := &event.Txn{GTID: event.GTID{SID: sid, Seq: seq}, ServerUUID: event.FormatUUID(replica), File: "binlog.000001"}
+	txn := &event.Txn{GTID: event.GTID{SID: sid, Seq: seq}, ServerUUID: uuid.UUID(replica).String(), File: "binlog.000001"}
 	txn.Evidence = event.Evidence{Began: 1, Harmless: harmless}
 	at.Advance(&event.Event{Txn: txn})
 }
@@ -22,7 +23,7 @@ func TestHarmlessTransactionsDoNotFragment(t *testing.T) {
 	}
 	earlier := at.Fingerprint
 	readOnReplica(&at, replica, 1001, true)
-	own := event.FormatUUID(replica)
+	own := uuid.UUID(replica).String()
 	if got := at.Fingerprint.Errant.Forgiven().String(); got != own+":992-1001" {
 		t.Errorf("forgiven: %s", got)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -12,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
@@ -540,6 +540,9 @@ func clip(s string) string {
 	return s
 }
 
+// uuidLength is that of a UUID with dashes.
+const uuidLength = 36
+
 var errGTIDForm = errors.New("expected UUID:FIRST-LAST or DOMAIN-SERVER-NUMBER")
 
 func (s *GTIDSet) parseMaria(item string) error {
@@ -563,9 +566,10 @@ func (s *GTIDSet) parseMaria(item string) error {
 
 func (s *GTIDSet) parseMySQL(item string) error {
 	id, rest, _ := strings.Cut(item, ":")
-	sid, err := ParseUUID(strings.TrimSpace(id))
-	if err != nil {
-		return err
+	id = strings.TrimSpace(id)
+	sid, err := uuid.Parse(id)
+	if err != nil || len(id) > uuidLength { // a server takes neither braces nor a URN
+		return fmt.Errorf("invalid UUID %q", clip(id))
 	}
 	if sid == [16]byte{} {
 		return errors.New("the UUID is zero")
@@ -615,22 +619,6 @@ func parseNumber(s string, limit uint64) (uint64, error) {
 
 // tagForm matches the tags that a server accepts, in lower case.
 var tagForm = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,31}$`)
-
-// ParseUUID parses a server UUID, with or without dashes.
-func ParseUUID(s string) ([16]byte, error) {
-	digits := s
-	if len(s) == 36 && s[8] == '-' && s[13] == '-' && s[18] == '-' && s[23] == '-' {
-		digits = strings.ReplaceAll(s, "-", "")
-	}
-	id, err := hex.DecodeString(digits)
-	if err != nil || len(id) != 16 {
-		return [16]byte{}, fmt.Errorf("invalid UUID %q", clip(s))
-	}
-	return [16]byte(id), nil
-}
-
-// FormatUUID returns id in the usual form with dashes, in lower case.
-func FormatUUID(id [16]byte) string { return string(appendUUID(nil, id)) }
 
 func appendUUID(dst []byte, id [16]byte) []byte {
 	text := [36]byte{8: '-', 13: '-', 18: '-', 23: '-'}

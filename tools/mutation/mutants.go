@@ -348,7 +348,7 @@ var streamMutants = []mutant{
 	{"I13", "a group member without a quorum is unhealthy", "source.Group.withMembers",
 		"2*reachable <= len(states)", "false", "-run GroupMemberState source"},
 	{"I13", "a restarted member does not count as a standalone server", "servers.Observation.forgetFormerGroup",
-		"event.FormatUUID(last.GTID.SID) != o.Replica.Group.Name", "true", "-run OutsideItsGroup servers"},
+		"uuid.UUID(last.GTID.SID).String() != o.Replica.Group.Name", "true", "-run OutsideItsGroup servers"},
 	{"I3", "a request by GTID set skips no transactions without GTIDs", "connector.reader.checkServer",
 		"binlog.Request(ctx, r.last, r.byOffset)", "r.last, error(nil)", "-tags integration -run TransactionsWithoutGTIDs connector"},
 	{"I3", "a file is taken for empty only if it has the size of an empty one", "position.Binlog.transactionsUnless",

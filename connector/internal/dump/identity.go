@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
@@ -49,7 +49,7 @@ func (c *Client) identityOn(host string, slot int) Identity {
 	}
 	id[6] = id[6]&0x0f | 0x50 // name-based UUID
 	id[8] = id[8]&0x3f | 0x80
-	return Identity{Slot: slot, ServerID: n, UUID: event.FormatUUID(id), host: c.listedHost(host)}
+	return Identity{Slot: slot, ServerID: n, UUID: uuid.UUID(id).String(), host: c.listedHost(host)}
 }
 
 const maxListedHost = 60

@@ -3,8 +3,7 @@ package dump
 import (
 	"fmt"
 	"testing"
-
-	"github.com/binlogmq/binlogmq/event"
+	"uuid"
 )
 
 func TestReadersAndSlotsHaveDistinctIdentities(t *testing.T) {
@@ -42,7 +41,7 @@ func TestIdentity(t *testing.T) {
 					t.Errorf("%s has the identity of %s", name, seen[id.ServerID])
 				}
 				seen[id.ServerID], uuids[id.UUID] = name, true
-				if u, err := event.ParseUUID(id.UUID); err != nil || u[6]>>4 != 5 || id.ServerID < 1<<31 || len(id.host) > 60 {
+				if u, err := uuid.Parse(id.UUID); err != nil || u[6]>>4 != 5 || id.ServerID < 1<<31 || len(id.host) > 60 {
 					t.Errorf("%+v, %v", id, err)
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
@@ -124,7 +125,7 @@ func (b *Binlog) wrote(g event.GTID) bool {
 	if g.IsMariaDB() {
 		return g.Server == b.sv.ID
 	}
-	return event.FormatUUID(g.SID) == b.sv.UUID
+	return uuid.UUID(g.SID).String() == b.sv.UUID
 }
 
 // origins returns a GTID for each writer in a set.

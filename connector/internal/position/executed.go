@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/connector/internal/commit"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
@@ -40,7 +41,7 @@ func (b *Binlog) CheckExecuted(ctx context.Context, set event.GTIDSet) error {
 
 // hasOrigin reports whether a set has any transaction of the server that wrote g. On MariaDB, that is assumed.
 func hasOrigin(set event.GTIDSet, g event.GTID) bool {
-	return g.IsMariaDB() || !set.From(event.FormatUUID(g.SID)).IsEmpty()
+	return g.IsMariaDB() || !set.From(uuid.UUID(g.SID).String()).IsEmpty()
 }
 
 // Missing returns the transactions of a set that the server lacks, apart from deleted domains, and all that it has.

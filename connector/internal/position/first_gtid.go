@@ -3,6 +3,7 @@ package position
 import (
 	"context"
 	"strconv"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -23,7 +24,7 @@ func (b *Binlog) beforeFirstGTID(ctx context.Context, cursor *event.Cursor) (pos
 		return pos, false, err
 	}
 	// An empty set fits any server, also one that is configured by mistake.
-	origin := event.FormatUUID(first.SID)
+	origin := uuid.UUID(first.SID).String()
 	if first.IsMariaDB() {
 		origin = strconv.FormatUint(uint64(first.Server), 10)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
@@ -30,7 +31,7 @@ func (b *Binlog) IsReplica(ctx context.Context) (bool, error) {
 // LastFromPrimary reports whether the server wrote the last transaction of a fingerprint, and is not
 // forgiven for it. Whatever its role is now, the transactions that follow may be from that time too.
 func LastFromPrimary(f *event.Fingerprint, sv *source.Server) bool {
-	return event.FormatUUID(f.Last.GTID.SID) == sv.UUID && !f.Errant.Forgiven().Contains(f.Last.GTID)
+	return uuid.UUID(f.Last.GTID.SID).String() == sv.UUID && !f.Errant.Forgiven().Contains(f.Last.GTID)
 }
 
 // NoteFirstStart forgives a replica's own transactions before pos, which has its fingerprint.

@@ -2,6 +2,7 @@ package servers
 
 import (
 	"strings"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
@@ -18,7 +19,7 @@ func (o *Observation) forgetFormerGroup(last event.Stamp) {
 		return
 	}
 	// A member's own writes have its server ID too, but the group's UUID.
-	own := last.ServerID == o.Server.ID && event.FormatUUID(last.GTID.SID) != o.Replica.Group.Name
+	own := last.ServerID == o.Server.ID && uuid.UUID(last.GTID.SID).String() != o.Replica.Group.Name
 	if own || !mentions(o.Executed, o.Replica.Group.Name) {
 		o.Replica.Group = source.Group{}
 	}

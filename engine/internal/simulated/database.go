@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -243,7 +244,7 @@ func conflict(a, b []Change) bool {
 	})
 }
 
-func (db *Database) uuid() string { return event.FormatUUID([16]byte{db.server}) }
+func (db *Database) uuid() string { return uuid.UUID{db.server}.String() }
 
 func fileName(number int) string { return fmt.Sprintf("binlog.%06d", number) }
 
