@@ -620,12 +620,9 @@ func parseNumber(s string, limit uint64) (uint64, error) {
 // tagForm matches the tags that a server accepts, in lower case.
 var tagForm = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,31}$`)
 
-func appendUUID(dst []byte, id [16]byte) []byte {
-	text := [36]byte{8: '-', 13: '-', 18: '-', 23: '-'}
-	for i, at := range [16]uint8{0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34} {
-		text[at], text[at+1] = hexDigits[id[i]>>4], hexDigits[id[i]&15]
-	}
-	return append(dst, text[:]...)
+func appendUUID(dst []byte, id uuid.UUID) []byte {
+	dst, _ = id.AppendText(dst) // it never fails
+	return dst
 }
 
 // MySQL's binary format, used in COM_BINLOG_DUMP_GTID and PREVIOUS_GTIDS

@@ -2,8 +2,8 @@ package maxwell
 
 import (
 	"crypto/sha1"
-	"encoding/hex"
 	"strconv"
+	"uuid"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -43,11 +43,6 @@ func appendUUID(dst []byte, r *event.Row) []byte {
 func appendUUID5(dst []byte, sum [sha1.Size]byte) []byte {
 	sum[6] = sum[6]&0x0f | 0x50
 	sum[8] = sum[8]&0x3f | 0x80
-	for i, n := range [...]int{0, 4, 6, 8, 10} {
-		if i > 0 {
-			dst = append(dst, '-')
-		}
-		dst = hex.AppendEncode(dst, sum[n:[...]int{4, 6, 8, 10, 16}[i]])
-	}
+	dst, _ = uuid.UUID(sum[:16]).AppendText(dst) // it never fails
 	return dst
 }
