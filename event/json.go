@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -67,13 +68,13 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 	switch {
 	case len(doc) == 0:
 		return append(dst, "null"...), nil
-	case doc[0] == JSONAsText && jsonwrite.Valid(doc[1:]):
+	case doc[0] == JSONAsText && json.Valid(doc[1:]):
 		return appendOneLine(dst, doc[1:]), nil
 	case doc[0] == JSONAsText:
 		// MySQL 5.7 prints invalid JSON: it leaves the line breaks of base64
 		// values and, in early releases, U+001F unescaped.
 		text := bytes.ReplaceAll(doc[1:], []byte("\n"), []byte(`\n`))
-		if text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`)); !jsonwrite.Valid(text) {
+		if text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`)); !json.Valid(text) {
 			return dst, errJSON
 		}
 		return appendOneLine(dst, text), nil

@@ -2,6 +2,7 @@ package maxwell
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math/bits"
@@ -288,7 +289,7 @@ func appendLikely(dst []byte, v *event.Value) ([]byte, error) {
 		return nil, err
 	}
 	doc := dst[at:]
-	if !jsonwrite.Valid(doc) {
+	if !json.Valid(doc) {
 		return jsonwrite.Close(dst, at), nil
 	}
 	// Shift the text over the quote. Line breaks occur only between tokens, so
