@@ -388,3 +388,12 @@ func BenchmarkGTIDSetAdd(b *testing.B) {
 		})
 	}
 }
+
+// Package uuid accepts these forms, but no server does.
+func TestParseGTIDSetRefusesBracesAndURNs(t *testing.T) {
+	for _, in := range []string{"{" + uuidA + "}:1", "urn:uuid:" + uuidA + ":1"} {
+		if set, err := ParseGTIDSet(in); err == nil {
+			t.Errorf("%q parsed as %q", in, set)
+		}
+	}
+}
