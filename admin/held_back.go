@@ -1,9 +1,9 @@
 package admin
 
 import (
-	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 )
 
 // maxNamedCopies bounds the tables that one line names.
@@ -44,10 +44,7 @@ func merge(all []Drift) Drift {
 		}
 	}
 	if len(others) > 0 {
-		shown.Detail += "; likewise " + strings.Join(others[:min(len(others), maxNamedCopies)], ", ")
-	}
-	if more := len(others) - maxNamedCopies; more > 0 {
-		shown.Detail += fmt.Sprintf(" and %d more tables", more)
+		shown.Detail += "; likewise " + listing.Tables(others, maxNamedCopies)
 	}
 	return shown
 }

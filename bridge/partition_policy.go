@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -110,8 +111,5 @@ func (u UnusedPartitions) Describe() (problem, fix string) {
 }
 
 func nameTopics(topics []repartitionError) string {
-	if len(topics) == 1 {
-		return "topic " + topics[0].topic
-	}
-	return fmt.Sprintf("topic %s and %d more", topics[0].topic, len(topics)-1)
+	return "topic " + topics[0].topic + listing.More(len(topics)-1)
 }

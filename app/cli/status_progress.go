@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 )
 
 // printSnapshot shows the progress of a destination's snapshots. Repairs share their queue, but
@@ -46,11 +47,7 @@ func stepText(c *admin.Comparison) string {
 }
 
 func comparisonText(c *admin.Comparison, now time.Time) string {
-	text := c.Tables[0]
-	if len(c.Tables) > 1 {
-		text += fmt.Sprintf(" and %d more", len(c.Tables)-1)
-	}
-	text += " for " + secondsText(now.Sub(c.Started).Seconds())
+	text := listing.First(c.Tables, 1) + " for " + secondsText(now.Sub(c.Started).Seconds())
 	if c.Passes > 1 {
 		text += fmt.Sprintf(", pass %d of about %d", c.Pass, c.Passes)
 	}

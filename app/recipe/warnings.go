@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 )
 
 // The number of subjects that a warning names. All placeholders must fit.
@@ -64,11 +65,7 @@ func (w *warning) String() string {
 	if w.rank > 0 {
 		limit = shownColumns
 	}
-	list := strings.Join(w.subjects[:min(limit, len(w.subjects))], ", ")
-	if len(w.subjects) > limit {
-		list += ", ..."
-	}
-	return fmt.Sprintf("%s (%d): %s", w.problem, len(w.subjects), list)
+	return fmt.Sprintf("%s (%d): %s", w.problem, len(w.subjects), listing.Abridged(w.subjects, limit))
 }
 
 var (

@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/common/types"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 )
 
 // Warning describes a valid condition that probably selects other rows than intended.
@@ -95,9 +96,7 @@ func (b *binder) warnAboutMembers(column, literal ast.Expr, possible func(*event
 		return
 	}
 	members := "'" + strings.Join(c.Members[:min(len(c.Members), maxListedMembers)], "', '") + "'"
-	if more := len(c.Members) - maxListedMembers; more > 0 {
-		members += fmt.Sprintf(" and %d more", more)
-	}
+	members += listing.More(len(c.Members) - maxListedMembers)
 	kind, fix := "ENUM", "use one of its values, in the same letter case: "
 	if c.Class == event.ClassSet {
 		kind, fix = "SET", "use its values in the same letter case and order, joined by commas without spaces: "

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -55,11 +56,7 @@ func (x *Exposures) Inheritances(report func(finding, fix string)) {
 // ListTables names the first few of some tables, and counts the others. It sorts names.
 func ListTables(names []string) string {
 	slices.Sort(names)
-	text := strings.Join(names[:min(len(names), maxExposedTables)], ", ")
-	if more := len(names) - maxExposedTables; more > 0 {
-		text += fmt.Sprintf(" and %d more tables", more)
-	}
-	return text
+	return listing.Tables(names, maxExposedTables)
 }
 
 // Releases finds the tables that an edit releases from inherited column rules or filters.

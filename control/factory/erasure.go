@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -49,11 +49,4 @@ func LateErasures(s *config.Sink, topics map[string]sink.Erasure) (all []LateEra
 }
 
 // nameTopics names the first few.
-func nameTopics(names []string) string {
-	const shown = 3
-	text := "topic " + strings.Join(names[:min(len(names), shown)], ", ")
-	if len(names) > shown {
-		text += fmt.Sprintf(" and %d more", len(names)-shown)
-	}
-	return text
-}
+func nameTopics(names []string) string { return "topic " + listing.First(names, 3) }

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 )
 
 // KnownServer returns the server of the last login, for choosing a remedy.
@@ -34,11 +35,7 @@ const MostNamed = 10
 
 // Names lists the first names for a message.
 func Names(names []string) string {
-	text := strings.Join(names[:min(len(names), MostNamed)], ", ")
-	if len(names) > MostNamed {
-		text += ", ..."
-	}
-	return text
+	return listing.Abridged(names, MostNamed)
 }
 
 // GrantOn returns the statement that lets our account read a table.

@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -103,10 +103,4 @@ func adviseKey(f Finding, kafkaMirror bool) Finding {
 }
 
 // listNames lists the first few names.
-func listNames(names []string) string {
-	const shown = 3
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-}
+func listNames(names []string) string { return listing.First(names, 3) }

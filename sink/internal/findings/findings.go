@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -71,16 +72,13 @@ func summarize(group []member, noun string) sink.Finding {
 	}
 	listed := len(group)
 	if f.Severity != sink.SeverityError {
-		listed = min(listed, examples)
+		listed = examples
 	}
 	var names []string
-	for _, m := range group[:listed] {
+	for _, m := range group {
 		names = append(names, m.name)
 	}
-	f.Location = fmt.Sprintf("%d %ss: %s", len(group), noun, strings.Join(names, ", "))
-	if rest := len(group) - listed; rest > 0 {
-		f.Location += fmt.Sprintf(" and %d more", rest)
-	}
+	f.Location = fmt.Sprintf("%d %ss: %s", len(group), noun, listing.First(names, listed))
 	if slices.ContainsFunc(group, func(m member) bool { return m.Message != first.Message }) {
 		f.Message += fmt.Sprintf(" (%s %s; the others are similar)", noun, first.name)
 	}
