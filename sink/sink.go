@@ -5,16 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/bugs"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 )
 
 // Header is a Kafka record header or a Pulsar property. Value is UTF-8 text.
 type Header struct {
 	Name  string
 	Value []byte
+}
+
+// SequenceOf returns the sequence in a message's headers. ok is false if they have none that is valid.
+func SequenceOf(headers []Header) (sequence int64, ok bool) {
+	for _, h := range slices.Backward(headers) {
+		if h.Name == headername.Seq {
+			sequence, err := strconv.ParseInt(string(h.Value), 10, 64)
+			return sequence, err == nil
+		}
+	}
+	return 0, false
 }
 
 // Message is a message to publish. Key, Value and Headers must not change until

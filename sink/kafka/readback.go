@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -101,7 +99,7 @@ func offsetAfter(l *wire.PartitionLog, producerID, after, start, end int64) (int
 		for b, err := range wire.ReadBatches(l, from, end) {
 			if err == nil && b.ProducerID == producerID {
 				err = eachHeaders(b, func(offset int64, headers []sink.Header) error {
-					if offset < end && sequenceOf(headers) <= after {
+					if sequence, _ := sink.SequenceOf(headers); offset < end && sequence <= after {
 						found = offset + 1
 					}
 					return nil
@@ -117,16 +115,6 @@ func offsetAfter(l *wire.PartitionLog, producerID, after, start, end int64) (int
 		end = from
 	}
 	return start, nil
-}
-
-// sequenceOf returns 0 for a message without that header.
-func sequenceOf(headers []sink.Header) (sequence int64) {
-	for _, h := range headers {
-		if h.Name == headername.Seq {
-			sequence, _ = strconv.ParseInt(string(h.Value), 10, 64)
-		}
-	}
-	return sequence
 }
 
 // readBack visits the messages from offset at on, and advances at.

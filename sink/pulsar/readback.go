@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -95,11 +93,6 @@ func precedes(m *sink.Record, from sink.From) bool {
 	if !from.Since.IsZero() {
 		return m.Time < from.Since.UnixMilli()
 	}
-	for _, h := range m.Headers {
-		if h.Name == headername.Seq {
-			sequence, err := strconv.ParseInt(string(h.Value), 10, 64)
-			return err == nil && sequence <= from.After
-		}
-	}
-	return false
+	sequence, ok := sink.SequenceOf(m.Headers)
+	return ok && sequence <= from.After
 }
