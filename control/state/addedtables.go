@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
@@ -89,8 +88,8 @@ func (d *Destination) requestTables(ctx context.Context, reason string, tables, 
 
 // SnapshotCommand returns the command that publishes the rows of added tables.
 func SnapshotCommand(configPath, destination, sink string, added []string) string {
-	return fmt.Sprintf("%s --destination %s --sinks %s --tables '%s'",
-		errcode.Command("snapshot start", configPath), destination, sink, strings.ReplaceAll(tablefilter.JoinList(added...), "'", `'\''`))
+	return fmt.Sprintf("%s --destination %s --sinks %s --tables %s",
+		errcode.Command("snapshot start", configPath), destination, sink, errcode.ShellQuote(tablefilter.JoinList(added...)))
 }
 
 // SinkState returns the state of a sink's last run, or nil if it has none that can be

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
@@ -227,5 +226,3 @@ func (a *admin) compactCommand(ctx context.Context, n topicName) (string, error)
 	}
 	return p.compactCommand(), nil
 }
-
-func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -129,7 +129,7 @@ func (s *Sink) removeOrphans(ctx context.Context, name topicName, partitions int
 		}
 		if filled {
 			return errcode.PulsarTopicMissing.Errorf("topic %s was deleted, but its partition %d still has messages", name.full, i).
-				WithFixf("run pulsar-admin topics delete --force %s", shellQuote(name.partition(i)))
+				WithFixf("run pulsar-admin topics delete --force %s", errcode.ShellQuote(name.partition(i)))
 		}
 		err = s.admin.do(ctx, http.MethodDelete, fmt.Sprintf("%s-partition-%d?force=true", name.path(), i), nil, nil)
 		if err != nil && !isStatus(err, http.StatusNotFound) {

@@ -103,5 +103,5 @@ func (a *admin) retentionScope(ctx context.Context, n topicName) (p retentionSco
 }
 
 func (p retentionScope) compactCommand() string {
-	return fmt.Sprintf("pulsar-admin %s set-compaction-threshold --threshold %dM %s", p.group, compactionThreshold>>20, shellQuote(p.target))
+	return fmt.Sprintf("pulsar-admin %s set-compaction-threshold --threshold %dM %s", p.group, compactionThreshold>>20, errcode.ShellQuote(p.target))
 }

@@ -52,8 +52,11 @@ func ShellWord(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return ShellQuote(word)
 }
+
+// ShellQuote is like [ShellWord], but also quotes a word that needs no quotes.
+func ShellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // Command returns a binlogmq command that can be pasted in any directory. config is the path
 // of the configuration. flags has pairs of a name and a value. Empty values are left out.
