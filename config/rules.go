@@ -161,6 +161,14 @@ type FilterRule struct {
 // nearest parent in the file. It returns 0 for a Config that was built in code.
 func (c *Config) Line(key string) int { return c.newReport().line(key) }
 
+// Hides reports whether the rule removes or obscures columns.
+func (c *ColumnRule) Hides() bool {
+	return len(c.Include)+len(c.Exclude)+len(c.Mask)+len(c.Hash)+len(c.Truncate) > 0
+}
+
+// Changes reports whether the rule hides, renames or computes columns.
+func (c *ColumnRule) Changes() bool { return c.Hides() || len(c.Rename)+len(c.Compute) > 0 }
+
 func (s *Sink) setRuleDefaults() {
 	for i := range s.Outbox {
 		s.Outbox[i].setDefaults()
@@ -280,8 +288,7 @@ func (r *report) checkRelease(rule, pattern string, inherit *bool) bool {
 
 func (r *report) checkColumnRule(key string, c *ColumnRule) {
 	selection := &ColumnSelection{Table: c.Table, Include: c.Include, Exclude: c.Exclude, Keep: c.Keep, Inherit: c.Inherit}
-	transforms := len(c.Mask)+len(c.Hash)+len(c.Truncate)+len(c.Rename)+len(c.Compute) > 0
-	r.checkColumnSelection(key, selection, transforms, "one of include, exclude, mask, hash, truncate, rename, compute and keep is required")
+	r.checkColumnSelection(key, selection, c.Changes(), "one of include, exclude, mask, hash, truncate, rename, compute and keep is required")
 	r.checkPublished(key+".rename", c.Rename)
 	r.checkPublished(key+".compute", c.Compute)
 	r.require(*c.MaskLength >= 0 && *c.MaskLength <= 4096, key+".mask_length", "must be between 0 and 4096")

@@ -93,7 +93,7 @@ func WithFrozenColumnRules(d *config.Destination) *config.Destination {
 		plain.Sinks[i].Columns = nil
 		for _, c := range s.Columns {
 			c.Keep = nil
-			if isFalse(c.Inherit) || len(c.Include)+len(c.Exclude)+len(c.Mask)+len(c.Hash)+len(c.Truncate)+len(c.Rename)+len(c.Compute) > 0 {
+			if isFalse(c.Inherit) || c.Changes() {
 				plain.Sinks[i].Columns = append(plain.Sinks[i].Columns, c)
 			}
 		}

@@ -21,8 +21,7 @@ func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
 	before := columnRules(old, &old.Sinks[i])
 	var tables []string
 	for _, rule := range columnRules(d, s) {
-		hides := len(rule.Include)+len(rule.Exclude)+len(rule.Mask)+len(rule.Hash)+len(rule.Truncate) > 0 // a release does not
-		if hides && !slices.Contains(tables, rule.Table) && !slices.ContainsFunc(before, func(b config.ColumnRule) bool { return hidesAsMuch(&b, &rule) }) {
+		if rule.Hides() && !slices.Contains(tables, rule.Table) && !slices.ContainsFunc(before, func(b config.ColumnRule) bool { return hidesAsMuch(&b, &rule) }) {
 			tables = append(tables, rule.Table)
 		}
 	}
