@@ -122,7 +122,7 @@ func (s *supervisor) followFile(outdated *settings, isCurrent func(*settings) bo
 		logonce.Warn(s.log, "cannot reread the configuration", "error", errcode.Line(err))
 		return false
 	}
-	d := findDestination(cfg, s.name)
+	d := cfg.FindDestination(s.name)
 	if d == nil {
 		return false
 	}

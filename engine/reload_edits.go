@@ -18,7 +18,7 @@ func (e *Engine) edits(cfg *config.Config) []configdiff.Change {
 	before := maps.Clone(current.Written())
 	for _, s := range e.supervisors() {
 		running := s.settings.Load()
-		if len(configdiff.Compare(running.written(), findDestination(current, s.name))) == 0 {
+		if len(configdiff.Compare(running.written(), current.FindDestination(s.name))) == 0 {
 			continue
 		}
 		// This destination has adopted a later file without a reload; see followFile.

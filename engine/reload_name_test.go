@@ -22,7 +22,7 @@ func TestReloadKeepsADefaultName(t *testing.T) {
 		e := new(Engine)
 		e.supervisorList.Store(&running)
 		plan := &reloadPlan{cfg: cfg}
-		if findDestination(cfg, "shop") == nil {
+		if cfg.FindDestination("shop") == nil {
 			plan.removed = running
 		}
 		err = e.checkDefaultName(plan)

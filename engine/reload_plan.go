@@ -55,14 +55,14 @@ func (u *update) restartsWhole() bool {
 	before.Sinks, after.Sinks = nil, nil
 	// A new sink's snapshot request and first cursor need a stopped reader.
 	needsSnapshot := slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool {
-		return after.StartsWithSnapshot(&s) && findSink(u.old.Destination, s.Name) == nil
+		return after.StartsWithSnapshot(&s) && u.old.FindSink(s.Name) == nil
 	})
 	return needsSnapshot || factory.NeedsNewReader(u.old.Destination, u.next.Destination) || len(configdiff.Compare(before, after)) > 0
 }
 
 // changesSink reports whether the sink is added, removed or edited.
 func (u *update) changesSink(name string) bool {
-	old, next := findSink(u.old.Destination, name), findSink(u.next.Destination, name)
+	old, next := u.old.FindSink(name), u.next.FindSink(name)
 	// time_zone: UTC is the default, but it ends a stop.
 	choosesZone := old != nil && next != nil && factory.ShiftsSilently(old) && !next.OmitsTimeZone()
 	return u.old.global.StopTimeout != u.next.global.StopTimeout || choosesZone || len(configdiff.Compare(old, next)) > 0
@@ -76,12 +76,12 @@ func (u *update) actions() (actions []string) {
 		return []string{"restart destination " + u.next.Name}
 	}
 	for _, s := range u.old.Sinks {
-		if findSink(u.next.Destination, s.Name) == nil {
+		if u.next.FindSink(s.Name) == nil {
 			actions = append(actions, "stop sink "+u.next.Name+"/"+s.Name)
 		}
 	}
 	for _, s := range u.next.Sinks {
-		if findSink(u.old.Destination, s.Name) == nil {
+		if u.old.FindSink(s.Name) == nil {
 			actions = append(actions, "start sink "+u.next.Name+"/"+s.Name)
 		} else if u.changesSink(s.Name) {
 			actions = append(actions, "restart sink "+u.next.Name+"/"+s.Name)
@@ -98,7 +98,7 @@ func (u *update) startWarning() string {
 	}
 	for i := range u.next.Sinks {
 		s := &u.next.Sinks[i]
-		old := findSink(u.old.Destination, s.Name)
+		old := u.old.FindSink(s.Name)
 		stillLoads := u.next.LoadsAddedTables(s) || factory.Fills(s)
 		if old != nil && u.old.LoadsAddedTables(old) && !stillLoads {
 			return errcode.Join("removing start: snapshot from destination "+u.next.Name+" ends the loads of added tables",
@@ -120,7 +120,7 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 		if owner, found := view.OtherOwner(s.name); found && !s.observe().phase.holdsLease() {
 			plan.NotChecked = append(plan.NotChecked, admin.NotChecked{Destination: s.name, Owner: owner.Name})
 		}
-		if findDestination(cfg, s.name) == nil {
+		if cfg.FindDestination(s.name) == nil {
 			plan.removed = append(plan.removed, s)
 			plan.addActions(s.name, "stop destination "+s.name)
 		}
@@ -213,7 +213,7 @@ func (e *Engine) canalServerAccepts(s *settings) bool {
 		return true
 	}
 	tables := s.global.ClientTables(s.written())
-	if initial := findDestination(e.cfg, s.Name); initial != nil {
+	if initial := e.cfg.FindDestination(s.Name); initial != nil {
 		return slices.Equal(e.cfg.ClientTables(initial), tables)
 	}
 	return tables == nil && cmp.Or(e.cfg.Canal.ZooKeeperRoot, "off") == "off"

@@ -17,7 +17,7 @@ func (e *Engine) Rewind(ctx context.Context, destination, sink string, request a
 	if err != nil {
 		return result, err
 	}
-	if findSink(s.settings.Load().Destination, sink) == nil {
+	if s.settings.Load().FindSink(sink) == nil {
 		return result, fmt.Errorf("destination %s, sink %q: %w", destination, sink, admin.ErrUnknown)
 	}
 	stops := state.SinkID(destination, sink).Client

@@ -55,7 +55,7 @@ func newSettings(cfg *config.Config, d *config.Destination) *settings {
 // compare those, so the form never changes: not with a release, nor with a line that keeps a former behavior.
 func frozenForm(cfg *config.Config, d *config.Destination) *config.Destination {
 	compared := factory.WithFrozenSafeguards(factory.WithFrozenColumnRules(d))
-	if written := findDestination(cfg, d.Name); written != nil {
+	if written := cfg.FindDestination(d.Name); written != nil {
 		compared.Versioned = written.Versioned // see state.KeepVersioned
 	}
 	return factory.WithFrozenDefaults(compared)
@@ -102,7 +102,7 @@ func (e *Engine) keepVersioned(ctx context.Context, d *config.Destination) (*con
 }
 
 // written returns the destination as the file has it; see [state.KeepSpelling].
-func (s *settings) written() *config.Destination { return findDestination(s.global, s.Name) }
+func (s *settings) written() *config.Destination { return s.global.FindDestination(s.Name) }
 
 func (s *settings) publishesAllByOmission() bool {
 	return factory.PublishesAllByOmission(s.global, s.written())
@@ -165,18 +165,4 @@ func outputDigest(cfg *config.Config, d *config.Destination) string {
 		text = fmt.Appendf(text, " %q %q %q", c.Table, c.Include, c.Exclude)
 	}
 	return fmt.Sprintf("%.16x", sha256.Sum256(text))
-}
-
-func findDestination(cfg *config.Config, name string) *config.Destination {
-	if i := slices.IndexFunc(cfg.Destinations, func(d config.Destination) bool { return d.Name == name }); i >= 0 {
-		return &cfg.Destinations[i]
-	}
-	return nil
-}
-
-func findSink(d *config.Destination, name string) *config.Sink {
-	if i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == name }); i >= 0 {
-		return &d.Sinks[i]
-	}
-	return nil
 }

@@ -27,7 +27,7 @@ func DriftSettings(s *config.Sink) drift.Settings {
 // configuration file, or "".
 func NewDescriber(path string, d *config.Destination, sink string) drift.Describer {
 	w := drift.Describer{Path: path, Destination: d.Name}
-	if s := findSink(d, sink); s != nil {
+	if s := d.FindSink(sink); s != nil {
 		w.Settings = DriftSettings(s)
 	}
 	return w

@@ -92,7 +92,7 @@ func (n *Neighbor) isConfigured(id meta.Identity) bool {
 		return false
 	}
 	name, isSink := (&Cursor{ID: id}).Sink()
-	return !isSink || slices.ContainsFunc(n.configured.Sinks, func(s config.Sink) bool { return s.Name == name })
+	return !isSink || n.configured.FindSink(name) != nil
 }
 
 func (n *Neighbor) loadCursors(ctx context.Context, name string) error {

@@ -49,7 +49,7 @@ const SnapshotWarning = "the snapshot publishes each stored outbox row as an eve
 // SnapshotOutboxes is [OutboxNames] for the outboxes whose rows a snapshot of some tables publishes.
 // It also returns the setting that prevents this.
 func SnapshotOutboxes(d *config.Destination, sink string, tables ...[]string) (names, filter string) {
-	s := findSink(d, sink)
+	s := d.FindSink(sink)
 	if s == nil {
 		return "", ""
 	}
@@ -168,13 +168,6 @@ func LogOutboxesIn(log *slog.Logger, d *config.Destination, r *snapshot.Request)
 	}
 }
 
-func findSink(d *config.Destination, name string) *config.Sink {
-	if i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == name }); i >= 0 {
-		return &d.Sinks[i]
-	}
-	return nil
-}
-
 // outboxRule is a rule with the tables that it applies to.
 type outboxRule struct {
 	config.Outbox
@@ -184,7 +177,7 @@ type outboxRule struct {
 }
 
 func outboxesOf(d *config.Destination, sink string, within ...[]string) (rules []outboxRule) {
-	s := findSink(d, sink)
+	s := d.FindSink(sink)
 	if s == nil {
 		return nil
 	}

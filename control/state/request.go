@@ -65,7 +65,7 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 	}
 	var clients []string
 	for _, name := range o.Sinks {
-		if !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.Name == name }) {
+		if d.FindSink(name) == nil {
 			return fail("there is no sink %q", name)
 		}
 		clients = append(clients, SinkID(d.Name, name).Client)

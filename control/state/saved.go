@@ -172,7 +172,7 @@ func (s *Saved) newSubscription(c Cursor) *Subscription {
 	switch {
 	case !isSink:
 		sub.Role = Client
-	case !slices.ContainsFunc(s.config.Sinks, func(sink config.Sink) bool { return sink.Name == name }):
+	case s.config.FindSink(name) == nil:
 		sub.Role = Removed
 	case !s.pauses.Since(name).IsZero():
 		sub.Role = Paused

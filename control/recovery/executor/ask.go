@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/recovery"
@@ -96,11 +94,11 @@ func (x *Executor) UndecidedColumns(ctx context.Context, client string, maxTable
 		return nil, err
 	}
 	d, sub := x.Settings().Destination, saved.Find(client)
-	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == sub.Name() })
-	if i < 0 || !sub.LastRules().RemovesLess() {
+	s := d.FindSink(sub.Name())
+	if s == nil || !sub.LastRules().RemovesLess() {
 		return nil, nil
 	}
-	return factory.UndecidedColumns(ctx, x.Source, d, &d.Sinks[i], sub.LastRecipe(), maxTables)
+	return factory.UndecidedColumns(ctx, x.Source, d, s, sub.LastRecipe(), maxTables)
 }
 
 // holds asks whether the source continues the history of cursors from another server.

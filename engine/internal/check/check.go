@@ -256,11 +256,11 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 
 // omittedTables reports a destination that would publish tables which nobody has asked for.
 func (c *checker) omittedTables(ctx context.Context, name string, source *connector.Connector) {
-	i := slices.IndexFunc(c.cfg.Destinations, func(d config.Destination) bool { return d.Name == name })
-	if !factory.PublishesAllByOmission(c.cfg, &c.cfg.Destinations[i]) {
+	d := c.cfg.FindDestination(name)
+	if !factory.PublishesAllByOmission(c.cfg, d) {
 		return
 	}
-	err := source.CheckSelectOnAll(ctx, c.cfg.ImpliedDatabase(&c.cfg.Destinations[i]))
+	err := source.CheckSelectOnAll(ctx, c.cfg.ImpliedDatabase(d))
 	if errcode.Of(err) == errcode.ConfigTablesRequired {
 		c.failed(err)
 	} else if err != nil && !c.sectionFailed() {

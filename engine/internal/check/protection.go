@@ -14,11 +14,11 @@ func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
 		return
 	}
 	old := c.update.Old
-	i := slices.IndexFunc(old.Sinks, func(o config.Sink) bool { return o.Name == s.Name })
-	if i < 0 {
+	oldSink := old.FindSink(s.Name)
+	if oldSink == nil {
 		return
 	}
-	before := columnRules(old, &old.Sinks[i])
+	before := columnRules(old, oldSink)
 	var tables []string
 	for _, rule := range columnRules(d, s) {
 		if rule.Hides() && !slices.Contains(tables, rule.Table) && !slices.ContainsFunc(before, func(b config.ColumnRule) bool { return hidesAsMuch(&b, &rule) }) {
