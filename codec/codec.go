@@ -79,6 +79,23 @@ type JSONWriter interface {
 	WritesJSON() bool
 }
 
+// CheckRow refuses a row with an unknown operation, or with an image that does not have one
+// value for each of its table's columns. An insert needs no before image, and a delete no after image.
+func CheckRow(format string, r *event.Row, columns int) error {
+	if r.Op < event.Insert || r.Op > event.Delete {
+		return fmt.Errorf("%s: table %s.%s: unknown operation %d", format, r.Table.Schema, r.Table.Name, r.Op)
+	}
+	noBefore := r.Op == event.Insert && len(r.Before) == 0
+	noAfter := r.Op == event.Delete && len(r.After) == 0
+	beforeFits := noBefore || len(r.Before) == columns
+	afterFits := noAfter || len(r.After) == columns
+	if beforeFits && afterFits {
+		return nil
+	}
+	return fmt.Errorf("%s: table %s.%s: row with %d and %d values, table with %d columns",
+		format, r.Table.Schema, r.Table.Name, len(r.Before), len(r.After), columns)
+}
+
 // RowError adds the format, table and binlog position to an encoding error.
 func RowError(format string, r *event.Row, err error) error {
 	return fmt.Errorf("%s: table %s.%s: row change %d (%s) at %s:%d: %w",

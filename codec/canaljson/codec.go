@@ -67,17 +67,13 @@ func (c *Codec) AppendRow(dst []byte, r *event.Row) ([]byte, error) { return c.a
 
 // appendRow records the offsets of values in spans.
 func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte, error) {
-	if r.Op < event.Insert || r.Op > event.Delete {
-		return nil, fmt.Errorf("canal-json: table %s.%s: unknown operation %d", r.Table.Schema, r.Table.Name, r.Op)
-	}
 	p, e := c.plans.Get(r.Table), r.Event
+	if err := codec.CheckRow("canal-json", r, len(p.columns)); err != nil {
+		return nil, err
+	}
 	values, fallback := r.After, r.Before
 	if r.Op == event.Delete {
 		values, fallback = r.Before, nil
-	}
-	if n := len(p.columns); len(values) != n || len(fallback) != n && (len(fallback) > 0 || r.Op == event.Update) {
-		return nil, fmt.Errorf("canal-json: table %s.%s: row with %d and %d values, table with %d columns",
-			r.Table.Schema, r.Table.Name, len(r.Before), len(r.After), len(p.columns))
 	}
 	var image jsonvalue.Image
 	image.Values, image.Other, image.Spans = values, fallback, spans

@@ -309,10 +309,8 @@ func (c *Codec) appendRows(dst []byte, e *event.Event) ([]byte, error) {
 // appendRow appends one row change. An after image without all columns is completed from the before image where that
 // holds them; what neither holds is left out. What cut says is replaced by digests.
 func (c *Codec) appendRow(dst []byte, r *event.Row, p *plan, cut *cut) ([]byte, error) {
-	n := len(p.columns)
-	if len(r.Before) != n && (len(r.Before) > 0 || r.Op != event.Insert) || len(r.After) != n && (len(r.After) > 0 || r.Op != event.Delete) {
-		return nil, fmt.Errorf("canal-protobuf: table %s.%s: row with %d and %d values, table with %d columns",
-			r.Table.Schema, r.Table.Name, len(r.Before), len(r.After), n)
+	if err := codec.CheckRow("canal-protobuf", r, len(p.columns)); err != nil {
+		return nil, err
 	}
 	dst, row := canalwire.OpenLength(append(dst, changeRow), large)
 	var err error

@@ -212,14 +212,9 @@ func (c *Codec) AppendRow(dst []byte, r *event.Row) ([]byte, error) { return c.a
 
 // appendRow records the offsets of values in spans.
 func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte, error) {
-	if r.Op < event.Insert || r.Op > event.Delete {
-		return nil, fmt.Errorf("debezium: table %s.%s: unknown operation %d", r.Table.Schema, r.Table.Name, r.Op)
-	}
 	p := c.plans.Get(r.Table)
-	n := len(p.columns)
-	if hasBefore, hasAfter := r.Op != event.Insert, r.Op != event.Delete; hasBefore && len(r.Before) != n || hasAfter && len(r.After) != n {
-		return nil, fmt.Errorf("debezium: table %s.%s: row with %d and %d values, table with %d columns",
-			r.Table.Schema, r.Table.Name, len(r.Before), len(r.After), n)
+	if err := codec.CheckRow("debezium", r, len(p.columns)); err != nil {
+		return nil, err
 	}
 	switch {
 	case c.avro && c.unwrap != nil:
