@@ -45,10 +45,9 @@ func (s *Snapshot) String() string { return string(s.Append(nil)) }
 
 // ParseSnapshot parses "ID/CHUNK". Clients stays empty.
 func ParseSnapshot(text string) (Snapshot, error) {
-	i := strings.LastIndexByte(text, '/')
-	if i > 0 {
-		if n, err := strconv.ParseInt(text[i+1:], 10, 64); err == nil && n > 0 && text[i+1] != '+' && text[i+1] != '0' {
-			return Snapshot{ID: text[:i], Chunk: n}, nil
+	if id, chunk, _ := strings.CutLast(text, "/"); id != "" {
+		if n, err := strconv.ParseInt(chunk, 10, 64); err == nil && n > 0 && chunk[0] != '+' && chunk[0] != '0' {
+			return Snapshot{ID: id, Chunk: n}, nil
 		}
 	}
 	return Snapshot{}, fmt.Errorf("invalid snapshot chunk %q: expected ID/NUMBER", text)

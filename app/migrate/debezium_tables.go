@@ -146,9 +146,8 @@ func (d *debezium) addHashRules(o *option, v2 bool, algorithm string, saltIndex 
 func (d *debezium) addColumnRules(o *option, fill func(rule *section, columns []string)) (tables []string) {
 	columns := map[string][]string{}
 	for _, pattern := range d.patternList(o, 3) {
-		dot := strings.LastIndexByte(pattern, '.')
-		table := pattern[:dot]
-		tables, columns[table] = append(tables, table), append(columns[table], pattern[dot+1:])
+		table, column, _ := strings.CutLast(pattern, ".")
+		tables, columns[table] = append(tables, table), append(columns[table], column)
 	}
 	tables = unique(tables)
 	for _, table := range tables {

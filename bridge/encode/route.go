@@ -82,7 +82,7 @@ func checkPulsar(topic string) error {
 			return fmt.Errorf("topic name %q contains %q, which Pulsar's URLs cannot carry", topic, c)
 		}
 	}
-	if i := strings.LastIndex(local, "-partition-"); i >= 0 && digits(local[i+len("-partition-"):]) {
+	if _, number, found := strings.CutLast(local, "-partition-"); found && digits(number) {
 		return fmt.Errorf("topic name %q ends with a partition suffix", topic)
 	}
 	return nil

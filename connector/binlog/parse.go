@@ -83,8 +83,8 @@ func ParseRotate(body []byte) (file string, offset uint64, err error) {
 	if slices.ContainsFunc(c.b, func(x byte) bool { return x < 0x20 || x == 0x7f }) {
 		return "", 0, malformed("rotate event: file name %q", c.b)
 	}
-	i := bytes.LastIndexByte(c.b, '.')
-	if i < 0 || i == len(c.b)-1 || len(bytes.Trim(c.b[i+1:], "0123456789")) > 0 {
+	_, number, _ := bytes.CutLast(c.b, []byte("."))
+	if len(number) == 0 || len(bytes.Trim(number, "0123456789")) > 0 {
 		return "", 0, malformed("rotate event: file name %q does not end in a number", c.b)
 	}
 	if offset < 4 {

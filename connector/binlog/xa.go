@@ -134,13 +134,12 @@ func (m *Machine) xaPrepare(r *Raw, start, next uint64) error {
 // sameXID compares two IDs at the precision of MySQL's XA prepare event, which
 // holds only the low 32 bits of a statement's 64-bit format ID.
 func sameXID(a, b string) bool {
-	i, j := strings.LastIndexByte(a, ','), strings.LastIndexByte(b, ',')
-	if i < 0 || j < 0 || a[:i] != b[:j] {
-		return false
-	}
-	x, err := strconv.ParseUint(a[i+1:], 10, 64)
-	y, err2 := strconv.ParseUint(b[j+1:], 10, 64)
-	return err == nil && err2 == nil && uint32(x) == uint32(y)
+	nameA, formatA, _ := strings.CutLast(a, ",")
+	nameB, formatB, _ := strings.CutLast(b, ",")
+	x, err := strconv.ParseUint(formatA, 10, 64)
+	y, err2 := strconv.ParseUint(formatB, 10, 64)
+	parsed := err == nil && err2 == nil
+	return parsed && nameA == nameB && uint32(x) == uint32(y)
 }
 
 // prepare keeps the row changes of the open transaction until the binlog says what becomes of them. They take their

@@ -112,8 +112,8 @@ func (d *Diagnoser) LearnAccount(ctx context.Context, s *source.Session) {
 		return // it is for messages only
 	}
 	name := r.Text(0, 0)
-	if i := strings.LastIndexByte(name, '@'); i >= 0 {
-		name = "'" + name[:i] + "'@'" + name[i+1:] + "'"
+	if user, host, found := strings.CutLast(name, "@"); found {
+		name = "'" + user + "'@'" + host + "'"
 		d.account.Store(&name)
 	}
 }

@@ -58,13 +58,11 @@ func ParseStart(text string) (Start, error) {
 	if t, err := time.Parse(time.RFC3339Nano, text); err == nil {
 		return Start{kind: startTime, time: t}, nil
 	}
-	if i := strings.LastIndexByte(text, ':'); i > 0 {
-		n, err := strconv.ParseUint(text[i+1:], 10, 64)
-		file := text[:i]
-		dot := strings.LastIndexByte(file, '.')
-		if err == nil && n >= 4 && dot > 0 && dot < len(file)-1 && strings.Trim(file[dot+1:], "0123456789") == "" {
-			return Start{kind: startFile, file: file, offset: n}, nil
-		}
+	file, offset, _ := strings.CutLast(text, ":")
+	base, number, _ := strings.CutLast(file, ".")
+	numbered := base != "" && number != "" && strings.Trim(number, "0123456789") == ""
+	if n, err := strconv.ParseUint(offset, 10, 64); err == nil && n >= 4 && numbered {
+		return Start{kind: startFile, file: file, offset: n}, nil
 	}
 	return Start{}, fmt.Errorf("start: invalid value %q; use earliest, latest, gtid:SET, FILE:OFFSET, or a time like 2026-01-31T12:00:00Z", text)
 }

@@ -74,8 +74,8 @@ func (k *Key) Field(name string) []byte {
 		return unquote(f.Value)
 	}
 	if bytes.HasPrefix(k.Text, []byte("Struct{")) {
-		if i := bytes.LastIndex(k.Text, []byte(","+name+"=")); i >= 0 {
-			return bytes.TrimSuffix(k.Text[i+len(name)+2:], []byte("}"))
+		if _, value, found := bytes.CutLast(k.Text, []byte(","+name+"=")); found {
+			return bytes.TrimSuffix(value, []byte("}"))
 		}
 	}
 	return nil
