@@ -15,7 +15,4 @@
 //
 // TestCache has a scenario of its own for examples/cache, which it builds and runs against Redis.
 // TestSearch does the same for examples/search and OpenSearch.
-//
-// TestOldAdviceFails shows that the scenario can fail. It runs release 0.4 with that
-// release's advice, and expects the wrong results that users got.
 package consumers
