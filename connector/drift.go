@@ -154,16 +154,11 @@ func exchangesPartition(s *event.Statement) bool {
 
 // keepsRows reports whether altering a table is known to leave its rows and their keys alone.
 func keepsRows(s *event.Statement, c *event.Change) bool {
-	before, after := s.Definition(c.Schema, c.Name)
-	switch {
-	case !s.Whole, c.Impact == event.ImpactUnknown:
-		return false
-	case c.Impact == event.ImpactNone:
-		return true
-	case before == nil, after == nil, before.UniqueKeyUnknown, after.UniqueKeyUnknown:
+	if !s.Whole || c.Impact == event.ImpactUnknown {
 		return false
 	}
-	return reflect.DeepEqual(before.Columns, after.Columns) && slices.Equal(before.UniqueKey, after.UniqueKey)
+	before, after := s.Definition(c.Schema, c.Name)
+	return c.Impact == event.ImpactNone || before.SameRows(after)
 }
 
 // addedColumns returns event.Drift.Columns for an altered table.

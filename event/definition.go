@@ -1,6 +1,10 @@
 package event
 
-import "strings"
+import (
+	"reflect"
+	"slices"
+	"strings"
+)
 
 // Definition describes a table before or after a DDL statement. It is
 // immutable.
@@ -79,4 +83,12 @@ func (d *Definition) memory() int {
 		}
 	}
 	return n
+}
+
+// SameRows reports whether two definitions are known to give rows the same columns and keys. Either may be nil.
+func (d *Definition) SameRows(other *Definition) bool {
+	if d == nil || other == nil || d.UniqueKeyUnknown || other.UniqueKeyUnknown {
+		return false
+	}
+	return reflect.DeepEqual(d.Columns, other.Columns) && slices.Equal(d.UniqueKey, other.UniqueKey)
 }

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"reflect"
 	"regexp"
 	"slices"
 
@@ -75,13 +74,7 @@ func (l *LocalDDL) keepsRows(st *ddl.Statement, c event.Change) bool {
 		l.tables.altered[change.Name] = change.Table
 	}
 	after := definition(l.tables.get(name))
-	switch {
-	case c.Impact == event.ImpactNone:
-		return true
-	case before == nil, after == nil, before.UniqueKeyUnknown, after.UniqueKeyUnknown:
-		return false
-	}
-	return reflect.DeepEqual(before.Columns, after.Columns) && slices.Equal(before.UniqueKey, after.UniqueKey)
+	return c.Impact == event.ImpactNone || before.SameRows(after)
 }
 
 // Traceable reports whether [LocalDDL.RecordLineage] would record all renames and copies, in their order.
