@@ -83,7 +83,7 @@ func TestWithheldRowsKeepTheirSemantics(t *testing.T) {
 	if s := old.restore(); s.Tables[0] != "!(?-i)shop.t" || s.Filter != "!(?-i)shop.u" {
 		t.Errorf("restored as %+v", s)
 	}
-	now := savedSelection(encode.Selection{Tables: old.Tables})
+	now := savedWithheld(encode.Withheld{Tables: old.Tables})
 	if now.Semantics != transform.Semantics || now.restore().Tables[0] != "!shop.t" {
 		t.Errorf("saved as %+v", now)
 	}

@@ -135,16 +135,16 @@ type Withheld struct {
 	Semantics int `json:"semantics,omitempty"` // as in Recipe
 }
 
-// savedSelection converts an encoder's selection to its stored form.
-func savedSelection(s encode.Selection) Withheld {
+// savedWithheld converts an encoder's record to its stored form.
+func savedWithheld(s encode.Withheld) Withheld {
 	v := transform.Versioned{Tables: s.Tables, Filter: s.Filter, Rules: transform.Rules{Filters: s.Filters, ByName: s.ByName}}
 	return Withheld{Tables: s.Tables, Filter: s.Filter, Filters: s.Filters, Until: s.Until, Stored: s.Stored, Semantics: v.Semantics()}
 }
 
-// restore is the inverse of savedSelection.
-func (w Withheld) restore() encode.Selection {
+// restore is the inverse of savedWithheld.
+func (w Withheld) restore() encode.Withheld {
 	v := transform.Versioned{Tables: w.Tables, Filter: w.Filter, Rules: transform.Rules{Filters: w.Filters}}.Restored(w.Semantics)
-	return encode.Selection{Tables: v.Tables, Filter: v.Filter, Filters: v.Rules.Filters, ByName: v.Rules.ByName, Until: w.Until, Stored: w.Stored}
+	return encode.Withheld{Tables: v.Tables, Filter: v.Filter, Filters: v.Rules.Filters, ByName: v.Rules.ByName, Until: w.Until, Stored: w.Stored}
 }
 
 // sequenceOrigin is the second from which NewState counts: the start of 2020.

@@ -177,10 +177,10 @@ func (t *topics) AddOutboxTopic(rule, topic string, check func(used []string) er
 }
 
 // Withhold implements encode.Topics.
-func (t *topics) Withhold(s encode.Selection, first bool) {
+func (t *topics) Withhold(s encode.Withheld, first bool) {
 	t.saved.updateFields(func(st *State) bool {
 		if first {
-			st.Withheld = append(st.withheldAfter(t.stats.acked.Load()), savedSelection(s))
+			st.Withheld = append(st.withheldAfter(t.stats.acked.Load()), savedWithheld(s))
 		}
 		st.Withheld[len(st.Withheld)-1].Until = s.Until
 		return true

@@ -25,10 +25,10 @@ func (r *report) checkTableList(key string, list *[]string, without string) {
 	if empty || r.blank[key] {
 		r.refuse(key, "the list is empty").withFixf("list the tables, or remove the key to select %s", without)
 	}
-	if index, err := undoneExclusion(patterns, true); err != nil {
+	if index, err := undoneExclusion(patterns, tablefilter.Everywhere); err != nil {
 		r.refuse(indexKey(key, index), "the exclusion has no effect: %v", err)
 		if r.forCheck { // it continues with the order of the fix
-			_, *list = tablefilter.Undone(patterns, true)
+			_, *list = tablefilter.Undone(patterns, tablefilter.Everywhere)
 		}
 	}
 	for i, p := range patterns {
@@ -42,8 +42,8 @@ func (r *report) checkTableList(key string, list *[]string, without string) {
 
 // undoneExclusion describes the first exclusion that a later pattern undoes, with a fix for all.
 // The error is nil if there is none.
-func undoneExclusion(patterns []string, wholly bool) (index int, err error) {
-	undone, corrected := tablefilter.Undone(patterns, wholly)
+func undoneExclusion(patterns []string, extent tablefilter.Extent) (index int, err error) {
+	undone, corrected := tablefilter.Undone(patterns, extent)
 	if len(undone) == 0 {
 		return 0, nil
 	}

@@ -51,7 +51,7 @@ func (c *Config) Warnings() []Warning {
 var strayCharacters = regexp.MustCompile("[`'\"%,]|^!\\s|\\s\\.|\\.\\s")
 
 func (r *report) warnTables(key string, patterns []string) {
-	if index, err := undoneExclusion(patterns, false); err != nil {
+	if index, err := undoneExclusion(patterns, tablefilter.InSomeDatabase); err != nil {
 		r.warn(indexKey(key, index), "a later pattern undoes an exclusion in some databases", err.Error())
 	}
 	for i, p := range patterns {

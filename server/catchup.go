@@ -34,7 +34,7 @@ func (c *core) join(f *feed) (bool, error) {
 	if !ok {
 		return false, nil
 	}
-	if why := m.agrees(i, &f.tail); why == unproven {
+	if why := m.mismatch(i, &f.tail); why == unproven {
 		return false, nil // try again at the next transaction end
 	} else if why != "" {
 		err := errcode.StateCursorDiverged.Errorf("ordinal %d is the transaction end at %s:%d for the catch-up reader, but %s for the main reader",

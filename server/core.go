@@ -117,15 +117,15 @@ func (c *core) attach(s *sub) error {
 	case cur.Ordinal < m.floor: // the ring may have other changes at that ordinal
 	case cur.Ordinal > m.tail.Ordinal:
 		if m.ring.Last() >= cur.Ordinal {
-			return misplaced(s, m, "the stream has no transaction end there")
+			return cursorDiverged(s, m, "the stream has no transaction end there")
 		}
 		s.feed, s.ahead = m, true
 		m.subs = append(m.subs, s)
 		return nil
 	}
 	if i, ok := m.ring.After(cur.Ordinal); ok && cur.Ordinal >= m.floor {
-		if why := m.agrees(i, cur); why != "" {
-			return misplaced(s, m, why)
+		if why := m.mismatch(i, cur); why != "" {
+			return cursorDiverged(s, m, why)
 		}
 		s.feed, s.rd = m, m.ring.Attach(i)
 		m.subs = append(m.subs, s)

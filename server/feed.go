@@ -190,11 +190,11 @@ func (f *feed) advanceTail(i int64) (err error) {
 			if e.Kind != event.End || e.Ordinal != s.cursor.Ordinal {
 				why = "the stream has no transaction end there"
 			} else if !samePosition(&f.tail.Position, &s.cursor.Position) {
-				why = "the stream has that ordinal at " + place(e)
+				why = "the stream has that ordinal at " + describeEnd(e)
 			}
 			if why != "" {
 				if err == nil {
-					err = misplaced(s, f, why)
+					err = cursorDiverged(s, f, why)
 				}
 				continue
 			}

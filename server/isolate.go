@@ -48,7 +48,7 @@ func (d *destination) restartAt(subs []*sub) {
 // has read for those that left may not be valid any more.
 func (f *feed) continues(c *event.Cursor) bool {
 	i, ok := f.ring.After(c.Ordinal)
-	return ok && f.err == nil && c.Ordinal >= f.floor && c.Ordinal <= f.tail.Ordinal && f.agrees(i, c) == ""
+	return ok && f.err == nil && c.Ordinal >= f.floor && c.Ordinal <= f.tail.Ordinal && f.mismatch(i, c) == ""
 }
 
 // Renumbered declares that ordinals below this one have been assigned to other

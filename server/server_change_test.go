@@ -274,7 +274,7 @@ func TestAnotherServerI5(t *testing.T) {
 		if n, err := f.accept(fresh(r.h.events)); err != nil || n == 0 {
 			t.Error(n, err)
 		}
-		if err := fmt.Errorf("x: %w", misplaced(&sub{id: id("b"), cursor: at}, c.newFeed(nil, event.Cursor{Position: event.Position{ServerUUID: uuid2}}), "why")); !errors.Is(err, event.ErrAnotherServer) {
+		if err := fmt.Errorf("x: %w", cursorDiverged(&sub{id: id("b"), cursor: at}, c.newFeed(nil, event.Cursor{Position: event.Position{ServerUUID: uuid2}}), "why")); !errors.Is(err, event.ErrAnotherServer) {
 			t.Error(err)
 		}
 	})

@@ -48,7 +48,7 @@ func (t *translator) translateMaxwellFilter() {
 // dropUndone removes the exclusions that have no effect in Maxwell, and that a configuration must not have.
 func (r *tableRules) dropUndone(filter *option) {
 	asInMaxwell := tablefilter.MapExclusions(r.tables, tablefilter.Pin) // its names are case-sensitive
-	undone, _ := tablefilter.Undone(asInMaxwell, true)
+	undone, _ := tablefilter.Undone(asInMaxwell, tablefilter.Everywhere)
 	for _, u := range undone {
 		r.warn("%s: %s is left out, because the later rule for %s includes its tables again; Maxwell publishes them too", filter.Option, r.tables[u.Exclusion], r.tables[u.By])
 		r.tables[u.Exclusion] = ""

@@ -30,7 +30,7 @@ type outgoing struct {
 	partition   int32 // in to, if partitioned
 	partitioned bool
 	mustFit     bool // a replay has changed the content
-	rejectedBy  []*selection
+	rejectedBy  []*newerSettings
 }
 
 func (o *outgoing) position() (seq, row int64) {
@@ -117,7 +117,7 @@ func (x *Writer) keep(o *outgoing, to *target) {
 		x.take()
 	} else if to.published != nil && to.published.Skip(x.last(), o.e.Txn, o.rowNumber()) {
 		x.take()
-	} else if w := x.session.withholding; w != nil && w.withholds(x.last(), o.rejectedBy) {
+	} else if x.session.withholding != nil && x.session.counts.withholds(x.last(), o.rejectedBy) {
 		x.take()
 	}
 }

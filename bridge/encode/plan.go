@@ -61,17 +61,18 @@ const maxPlans = 32 << 20
 // planner makes plans. It belongs to the goroutine that calls Session.Plan,
 // except that the writer of outbox rows calls resolve, and heartbeats call frame.
 type planner struct {
-	o           *Options
-	c           *compiled
-	topics      Topics
-	merges      Merges       // may be nil
-	withholding *withholding // of the session
-	uniqueKeys  bool
-	previewing  bool             // schemas must not be registered
-	sampling    bool             // only keys matter, and a hash may lack its secret
-	earlier     bool             // see Start.EarlierBefore
-	safeguards  codec.Safeguards // of rows
-	rows        rowCodecs
+	o             *Options
+	c             *compiled
+	topics        Topics
+	merges        Merges      // may be nil
+	withholding   withholding // of the session
+	withheldUntil int64       // the last ordinal that recordWithheld has recorded
+	uniqueKeys    bool
+	previewing    bool             // schemas must not be registered
+	sampling      bool             // only keys matter, and a hash may lack its secret
+	earlier       bool             // see Start.EarlierBefore
+	safeguards    codec.Safeguards // of rows
+	rows          rowCodecs
 
 	plans        map[*event.Table]*plan
 	planned      map[event.Name][]*event.Table // the keys of plans

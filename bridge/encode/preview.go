@@ -200,7 +200,7 @@ func (*previewTopics) PinKeySchema(_ string, id int32) int32                    
 func (*previewTopics) RegisterText(context.Context, string, *sink.Schema) error      { return nil }
 func (*previewTopics) KeyChanged(context.Context, event.Drift) error                 { return nil }
 func (*previewTopics) Used(string) bool                                              { return false }
-func (*previewTopics) Withhold(Selection, bool)                                      {}
+func (*previewTopics) Withhold(Withheld, bool)                                       {}
 
 // OptionalColumns returns the columns that filters with if_exists look for in t.
 func (v *Previewer) OptionalColumns(t *event.Table) []transform.OptionalColumn {

@@ -45,9 +45,9 @@ type Topics interface {
 	// AddOutboxTopic adds a new topic to those of an outbox rule, unless check,
 	// which gets the earlier ones, returns an error.
 	AddOutboxTopic(rule, topic string, check func(used []string) error) error
-	// Withhold records a selection before the first row that it leaves out. A
+	// Withhold records newer settings before the first row that they leave out. A
 	// session's later calls only raise Until.
-	Withhold(s Selection, first bool)
+	Withhold(w Withheld, first bool)
 }
 
 // Published knows the messages that one topic already holds.
@@ -70,7 +70,7 @@ type Start struct {
 	UniqueKeys  bool               // a table without a primary key uses a unique key
 	Origins     bool               // see headername.Origin
 	Transaction *TransactionCounts // if the cursor is inside a counted transaction
-	Withheld    []Selection        // those that reach past the cursor
+	Withheld    []Withheld         // those that reach past the cursor
 	Rejected    []*Rejection       // oldest first
 	Omissions   Omissions          // nil if no row is optional
 	OmitAbove   int                // replaces Options.MaxMessageBytes for optional rows under StopOversize
@@ -103,7 +103,8 @@ type Session struct {
 	omissions    Omissions
 	omitAbove    int
 
-	withholding *withholding        // nil unless a replay leaves out rows
+	withholding withholding         // nil unless a replay leaves out rows
+	counts      messageCounts       // only with withholding
 	counter     *transactionCounter // nil without transaction metadata
 	query       *rowQuery           // the last one that Plan has seen in this transaction
 }
@@ -115,6 +116,9 @@ func (e *Encoder) NewSession(ctx context.Context, topics Topics, start Start) (_
 		return nil, err
 	}
 	s.planner.withholding = s.withholding
+	if broker, ok := e.o.Sink.(sink.Broker); ok && s.withholding != nil {
+		s.counts = broker.AcknowledgedCounts()
+	}
 	return s, nil
 }
 
@@ -179,7 +183,7 @@ func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Pa
 		part.snapshot = s.planOmissions(e)
 		part.query = s.planQuery(e)
 		if part.plan, err = p.ofRows(ctx, e); err == nil && part.plan.replay != nil && len(part.plan.replay.checks) > 0 {
-			s.withholding.extend(p.topics, last)
+			p.recordWithheld(last)
 		}
 		part.partial = err == nil && part.plan.lacksColumns(e) && s.omissions != nil && part.snapshot == nil
 	case e.Kind == event.DDL:

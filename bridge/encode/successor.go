@@ -13,7 +13,7 @@ import (
 // A replay under saved settings also sends changes that no earlier run reached.
 // They must obey the rules that the user has added since (Options.Successor).
 // So the saved settings decide only sequences, topics and partitions. The new
-// column rules decide content, and the new selection withholds rows.
+// column rules decide content, and the new tables and filters withhold rows; see withhold.go.
 
 var (
 	errSecretChanged = errcode.New("the secret of a hashed column changed").WithFix("restore hash_secret until a graceful shutdown")
@@ -43,13 +43,13 @@ type replayPlan struct {
 	previous transform.Columns // under the saved settings
 	rekeyed  bool              // previous.Key gives other keys
 	reshaped bool              // keys or values may differ
-	checks   []selectionCheck
+	checks   []tableCheck
 }
 
 // mayFail reports whether an encoding error can come from the newer settings.
 // Withholding a whole table causes none. r may be nil.
 func (r *replayPlan) mayFail() bool {
-	return r != nil && (r.reshaped || slices.ContainsFunc(r.checks, func(c selectionCheck) bool { return c.current && c.filter != nil }))
+	return r != nil && (r.reshaped || slices.ContainsFunc(r.checks, func(c tableCheck) bool { return c.current && c.filter != nil }))
 }
 
 // bindReplay replaces a plan's column rules with the successor's.
@@ -58,7 +58,7 @@ func (p *planner) bindReplay(pl *plan) (err error) {
 		return nil
 	}
 	t, r := pl.keyed, replayPlan{previous: pl.columns}
-	if r.checks, err = p.withholding.bind(t, p.earlierFilters); err != nil {
+	if r.checks, err = p.withholding.checksFor(t, p.earlierFilters); err != nil {
 		return err
 	}
 	switch {
@@ -77,10 +77,10 @@ func (p *planner) bindReplay(pl *plan) (err error) {
 	return nil
 }
 
-// shapeReplay applies newer selections to o, whose key was previousKey.
+// shapeReplay applies the newer settings to o, whose key was previousKey.
 func (x *Writer) shapeReplay(o *outgoing, previousKey []byte) error {
 	source, replay := o.r, o.p.replay
-	if err := x.applySelections(o); err != nil {
+	if err := x.applyChecks(o); err != nil {
 		return err
 	}
 	splits := x.o.Oversize == SplitOversize || x.o.Oversize == DeadLetterOversize

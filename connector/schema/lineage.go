@@ -174,7 +174,7 @@ func (l *lineage) record(after *step, at *version, steps []*step, follows func(s
 		s.At = at
 		s.listed = false
 		s.OwnDeletes = s.Kind == stepCopy && !isJunction(s.From) && !isJunction(s.To)
-		if s.Kind == stepRecreate && l.beginsAfresh(s.To, steps, after) {
+		if s.Kind == stepRecreate && l.copiesToVacantName(s.To, steps, after) {
 			s.Kind = stepCreate
 		}
 	}
@@ -214,10 +214,10 @@ func (s *step) takeMarks(o *step) bool {
 
 func (s *step) marks() [4]bool { return [4]bool{s.Likely, s.Existing, s.Replaces, s.Empty} }
 
-// beginsAfresh reports whether a statement creates a copy under a name that is new, or whose
+// copiesToVacantName reports whether a statement creates a copy under a name that is new, or whose
 // table was renamed away. Migrations use one such name for the copies of many tables, and
 // the rules of each would otherwise spread to all the others. A guess ends no rule. l.mu is held.
-func (l *lineage) beginsAfresh(n ddl.Name, statement []*step, after *step) bool {
+func (l *lineage) copiesToVacantName(n ddl.Name, statement []*step, after *step) bool {
 	last := l.lastOf(n, after)
 	vacant := last == nil || last.To != n
 	return vacant && slices.ContainsFunc(statement, func(s *step) bool { return s.Kind == stepCopy && !s.Guessed })

@@ -10,25 +10,45 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// Jobs copy, swap and recreate tables every day, so the lineage must forget (I9), but never a
-// step that carries a rule (I16). A name that may have inherited a rule is an heir.
-// Pruning removes three kinds of steps, once every cursor has passed them:
+// Jobs copy, swap and recreate tables every day, so the lineage must forget steps (I9: memory is
+// bounded). But a table that loses a step can lose a mask (I16: a protected value is never
+// published under another name). This file guarantees that pruning keeps:
 //
-//   - Those that lead only to dropped tables, unless these are heirs.
-//   - Renames that a later one has superseded, and that brought no rule.
-//   - Those of a table that was made exactly like an earlier and a later one of its name.
+//   - Every step that some cursor has not passed, so that a replay finds the same rules.
+//   - For every table that exists, a chain of steps to each rule that it inherits.
+//   - The same for a dropped or renamed table that may have inherited a rule, because a dump can
+//     bring its rows back under its name. Only maxRememberedDrops limits this.
+//
+// An heir is a name that may have inherited a rule. A name is gone if no table has it now.
+// Suppose that a rule masks users.email, and that every cursor has passed these statements:
+//
+//	Statement                          Step                    Result
+//	CREATE TABLE tmp LIKE users        copy users to tmp       kept: the next step needs tmp
+//	CREATE TABLE clients LIKE tmp      copy tmp to clients     kept: clients exists
+//	CREATE TABLE day1 LIKE logs        copy logs to day1       removed: day1 is gone, and no heir
+//	DROP TABLE tmp, day1               a drop of each          kept for the heir tmp, removed for day1
+//
+// Rules pass only along steps, from From to To. Both passes decide from the last step to the
+// first, and each step that they keep makes its From table needed. So when they reach a step, they
+// already know whether any kept step depends on it, and no chain is cut in the middle. A step to a
+// needed name is removed only if the remaining steps bring the same rules:
+//
+//   - pruneUnused removes a rename that a later rename supersedes; see isSuperseded.
+//   - pruneRepeated removes a table that was made exactly like an earlier and a later one of its name.
 
 // pruneAbove is the number of steps above which obsolete ones are removed.
 const pruneAbove = 512
 
-// maxGoneHeirs is the number of statements whose dropped or renamed heirs are remembered.
-// Only a job that copies protected tables under ever new names gets there. Tests lower it.
-var maxGoneHeirs = 10_000
+// maxRememberedDrops is the number of statements, counted from the newest, whose dropped or renamed
+// heirs keep their steps. Only a job that copies protected tables under ever new names gets there.
+// Tests lower it.
+var maxRememberedDrops = 10_000
 
-// prune removes obsolete steps before a position.
+// prune removes obsolete steps. Every cursor has passed the position before. unprotected is as
+// for knownRules.
 func (l *lineage) prune(before *event.Position, gone func(ddl.Name) bool, unprotected bool) {
 	ruled := l.knownRules(unprotected)
-	if ruled != nil {
+	if ruled != nil { // nil means that any table may have a rule
 		ruled = append(slices.Clip(ruled), l.rowRules()...)
 	}
 	l.mu.Lock()
@@ -38,136 +58,177 @@ func (l *lineage) prune(before *event.Position, gone func(ddl.Name) bool, unprot
 	}
 	passed := func(s *step) bool { return s.At == nil || s.At.within(before) }
 	l.markRepeats(passed)
-	l.pruneUnused(passed, func(n ddl.Name) bool { return gone(n) || l.isDroppedBackup(n) }, ruled)
+	l.pruneUnused(passed, gone, ruled)
 	l.pruneRepeated(passed)
 	l.pruneShown(gone)
 }
 
-// isDroppedBackup needs no definitions, because guesses also concern the scratch tables of
-// databases that are not followed. l.mu is held.
+// isDroppedBackup reports whether a guessed copy was dropped. It needs no definitions, because
+// guesses also concern the scratch tables of databases that are not followed. l.mu is held.
 func (l *lineage) isDroppedBackup(n ddl.Name) bool {
 	list := l.byName[n]
 	return slices.ContainsFunc(list, func(s *step) bool { return s.Guessed }) && list[len(list)-1].Kind == stepDrop
 }
 
-// keepIf offers the steps from last to first, and removes the rejected ones. l.mu is held.
+// keepIf calls keep for each step, from last to first, and then removes the rejected ones. l.mu is held.
 func (l *lineage) keepIf(keep func(*step) bool) {
-	var kept []*step
-	keptAfter := map[*step]int{} // of each removed step
+	removed := map[*step]bool{}
 	for _, s := range slices.Backward(l.steps) {
-		if keep(s) {
-			kept = append(kept, s)
-		} else {
-			keptAfter[s] = len(kept)
+		if !keep(s) {
+			removed[s] = true
 		}
 	}
-	if len(keptAfter) == 0 {
+	if len(removed) == 0 {
 		return
 	}
-	for s, n := range keptAfter {
-		s.index = len(kept) - n - 1 // a reader may still refer to it
+	var kept []*step
+	for _, s := range l.steps {
+		if removed[s] {
+			s.index = len(kept) - 1 // a reader that is at s is now at the kept step before it
+		} else {
+			kept = append(kept, s)
+		}
 	}
-	slices.Reverse(kept)
 	l.set(kept)
 }
 
-// pruneUnused removes the first two kinds of steps. l.mu is held.
+// laterUse is what the kept steps after the current one do with a name.
+type laterUse struct {
+	needed     bool  // the table that has the name here exists, is remembered, or leads to one that does
+	replaced   bool  // a later rename gives the name to another table
+	nextRename *step // the first such rename; nil if a table was made from this one before that
+}
+
+// pruneUnused removes the steps that lead to no needed table, and the superseded renames. l.mu is held.
 func (l *lineage) pruneUnused(passed func(*step) bool, gone func(ddl.Name) bool, ruled ruledTables) {
 	heirs := ruled.heirs(l.steps)
 	generating := l.generating()
-	endings := map[string]bool{}   // the last statements of the heirs that are gone
-	needed := map[ddl.Name]bool{}  // whether the table with that name matters
-	next := map[ddl.Name]*step{}   // the rename that replaces it, unless something was made from it first
-	renewed := map[ddl.Name]bool{} // some rename replaces it
-	// decide is called for each step of a name, and reports whether this is a remembered heir's last.
-	decide := func(n ddl.Name, s *step) bool {
-		if _, decided := needed[n]; decided {
+	uses := map[ddl.Name]*laterUse{}
+	rememberedDrops := map[string]bool{} // by the position of their statements
+
+	// meet starts the laterUse of a name at its last step. It reports whether s is that
+	// step, and the name is a gone heir that is remembered.
+	meet := func(n ddl.Name, s *step) (remembered bool) {
+		if uses[n] != nil {
 			return false
 		}
-		remembered := heirs[n] && gone(n) && len(endings) < maxGoneHeirs
-		needed[n] = remembered || !gone(n)
-		if remembered {
-			endings[cmp.Or(s.At, &version{Start: uint64(s.index)}).place()] = true
+		exists := !gone(n) && !l.isDroppedBackup(n)
+		remembered = heirs[n] && !exists && len(rememberedDrops) < maxRememberedDrops
+		uses[n] = &laterUse{needed: exists || remembered}
+		if remembered { // a step without a position counts as a statement of its own
+			rememberedDrops[cmp.Or(s.At, &version{Start: uint64(s.index)}).place()] = true
 		}
 		return remembered
 	}
-	l.keepIf(func(s *step) bool {
-		decide(s.To, s)
-		vacates := s.Kind == stepRename && decide(s.From, s) // beginsAfresh needs to know that
-		superseded := false
-		if s.Kind == stepRename && renewed[s.To] && !vacates && !generating[s.From] {
-			repeated := next[s.To] != nil && next[s.To].From == s.From && !heirs[s.From]
-			bringsNothing := !ruled.adds(s.From, s.To) && l.swapsInPlainCopy(s)
-			superseded = repeated || bringsNothing
-		}
-		if passed(s) && (superseded || !needed[s.To]) {
+
+	// isSuperseded reports whether a rename brings its new name no rule that the name lacks without it.
+	// A name keeps the rules of its former tables, so a later rename alone is no reason to remove it.
+	isSuperseded := func(s *step, to *laterUse) bool {
+		if !to.replaced || generating[s.From] {
 			return false
 		}
-		needed[s.From] = true
-		next[s.From] = nil
+		repeatedLater := to.nextRename != nil && to.nextRename.From == s.From && !heirs[s.From]
+		bringsNoRule := !ruled.adds(s.From, s.To) && l.swapsInPlainCopy(s)
+		return repeatedLater || bringsNoRule
+	}
+
+	l.keepIf(func(s *step) bool {
+		meet(s.To, s)
+		to := uses[s.To]
+		obsolete := !to.needed
+		if s.Kind == stepRename {
+			// Only this rename shows copiesToVacantName that a remembered heir has left its name.
+			vacatesHeir := meet(s.From, s)
+			obsolete = obsolete || !vacatesHeir && isSuperseded(s, to)
+		}
+		if obsolete && passed(s) {
+			return false
+		}
+
+		from := cmp.Or(uses[s.From], &laterUse{})
+		uses[s.From] = from
+		from.needed = true
+		from.nextRename = nil
+
+		// A recreated table may be loaded from a dump of the former one, so it still needs what that one inherited.
+		mayInherit := heirs[s.To] || generating[s.To]
 		switch {
-		case s.Kind == stepCreate, s.Kind == stepRecreate && !heirs[s.To] && !generating[s.To]:
-			needed[s.To] = !passed(s) // a cursor has yet to read the former table's rows
+		case s.Kind == stepCreate, s.Kind == stepRecreate && !mayInherit:
+			to.needed = !passed(s) // the former table matters only while a cursor has yet to read its rows
 		case s.Kind == stepRename:
-			next[s.To] = s
-			renewed[s.To] = true
+			to.nextRename = s
+			to.replaced = true
 		}
 		return true
 	})
 }
 
-// swapsInPlainCopy reports whether a renamed table has no lineage except the
-// table that it replaces. l.mu is held.
+// swapsInPlainCopy reports whether a renamed table has no lineage except the table that it
+// replaces, as after CREATE TABLE new LIKE t and RENAME TABLE t TO old, new TO t. l.mu is held.
 func (l *lineage) swapsInPlainCopy(rename *step) bool {
 	for _, s := range slices.Backward(l.byName[rename.From]) {
-		switch {
-		case s.index >= rename.index, s.To != rename.From:
-		case s.Kind == stepCreate:
-			return true
-		case s.leavesEmpty():
-		case s.Kind != stepCopy || s.From != rename.To:
+		if s.index >= rename.index || s.To != rename.From {
+			continue // only the earlier steps to that name made the table
+		}
+		if s.Kind == stepCreate {
+			return true // it ends all earlier lineage
+		}
+		copiesReplaced := s.Kind == stepCopy && s.From == rename.To
+		if !copiesReplaced && !s.leavesEmpty() {
 			return false
 		}
 	}
 	return true
 }
 
-// holder is one of the tables that have had a name.
-type holder struct {
+// tableInstance is one of the tables that have had a name, from the step that gave it the
+// name until it is dropped or replaced. Instances with equal digests inherit the same rules.
+type tableInstance struct {
 	digest [sha256.Size]byte // of its steps, and of those of the tables that it was made from
 	needed bool
 }
 
-// pruneRepeated keeps the first and the last of equal holders, and those from which a remaining
-// table was made. The first explains the column names in later dumps, and the last has all
-// that its origins have inherited since. l.mu is held.
+// pruneRepeated serves a job that drops and copies the same table every night. Of instances with
+// equal digests, it keeps:
+//
+//   - The first, which explains the column names in later dumps.
+//   - The last, which has all that its origins have inherited since.
+//   - Those with a step that some cursor has not passed.
+//   - Those from which a kept instance was made.
+//
+// l.mu is held.
 func (l *lineage) pruneRepeated(passed func(*step) bool) {
-	current := map[ddl.Name]*holder{}
-	target := map[*step]*holder{}
-	origin := map[*step]*holder{}
+	// Find the instances that each step connects.
+	current := map[ddl.Name]*tableInstance{}
+	target := map[*step]*tableInstance{}
+	origin := map[*step]*tableInstance{}
 	for _, s := range l.steps {
-		origin[s] = cmp.Or(current[s.From], &holder{})
+		origin[s] = cmp.Or(current[s.From], &tableInstance{})
 		if current[s.To] == nil || s.creates() || s.Kind == stepRename {
-			current[s.To] = &holder{}
+			current[s.To] = &tableInstance{}
 		}
-		h := current[s.To]
-		h.digest = sha256.Sum256(fmt.Appendf(nil, "%q", []any{h.digest, origin[s].digest, s.Kind, s.From, s.To, s.Renamed, s.Added, s.Columns, s.Generated, fmt.Sprint(s.Guessed, s.Unsure, s.marks(), s.Repeats, s.OwnDeletes)}))
-		h.needed = h.needed || !passed(s)
-		target[s] = h
+		t := current[s.To]
+		flags := fmt.Sprint(s.Guessed, s.Unsure, s.marks(), s.Repeats, s.OwnDeletes)
+		t.digest = sha256.Sum256(fmt.Appendf(nil, "%q", []any{t.digest, origin[s].digest, s.Kind, s.From, s.To, s.Renamed, s.Added, s.Columns, s.Generated, flags}))
+		t.needed = t.needed || !passed(s)
+		target[s] = t
 		if s.Kind == stepDrop {
 			delete(current, s.To)
 		}
 	}
-	last := map[[sha256.Size]byte]*holder{}
+
+	// The digests are final now. Find the first and the last instance of each.
+	last := map[[sha256.Size]byte]*tableInstance{}
 	for _, s := range l.steps {
-		if h := target[s]; passed(s) {
-			h.needed = h.needed || last[h.digest] == nil
-			last[h.digest] = h
+		if t := target[s]; passed(s) {
+			t.needed = t.needed || last[t.digest] == nil
+			last[t.digest] = t
 		}
 	}
+
 	l.keepIf(func(s *step) bool {
-		h := target[s]
-		if !h.needed && last[h.digest] != h {
+		t := target[s]
+		if !t.needed && last[t.digest] != t {
 			return false
 		}
 		origin[s].needed = true

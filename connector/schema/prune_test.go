@@ -41,10 +41,10 @@ func (s *scripted) inherits(table, column string) bool {
 	return slices.ContainsFunc(aliases, func(a event.Alias) bool { return a.Table == "t" && a.Column == "a" && !a.Added })
 }
 
-func lowerMaxGoneHeirs(t *testing.T) {
-	was := maxGoneHeirs
-	maxGoneHeirs = 200
-	t.Cleanup(func() { maxGoneHeirs = was })
+func lowerMaxRememberedDrops(t *testing.T) {
+	was := maxRememberedDrops
+	maxRememberedDrops = 200
+	t.Cleanup(func() { maxRememberedDrops = was })
 }
 
 const makeHeir = "CREATE TABLE gone LIKE t; ALTER TABLE gone CHANGE a z INT; CREATE TABLE w LIKE gone; DROP TABLE gone"
@@ -66,7 +66,7 @@ func TestLineageIsPruned(t *testing.T) {
 		for _, ruled := range []string{"shop.t", "shop.u"} {
 			protected := ruled == "shop.t"
 			if protected && strings.Contains(job, "#") {
-				continue // see TestGoneHeirsAreBounded
+				continue // see TestRememberedDropsAreBounded
 			}
 			s := newScripted(ruled)
 			s.run(1, makeHeir)
@@ -83,7 +83,7 @@ func TestLineageIsPruned(t *testing.T) {
 
 // I9: neither does one that makes backups, even in a database that is not followed.
 func TestBackupsArePruned(t *testing.T) {
-	lowerMaxGoneHeirs(t)
+	lowerMaxRememberedDrops(t)
 	for job, name := range map[string]string{
 		"DROP TABLE IF EXISTS backup; CREATE TABLE backup (a INT) START TRANSACTION": "backup",
 		"CREATE TABLE work.day# (a INT) START TRANSACTION; DROP TABLE work.day#":     "kept",
@@ -93,7 +93,7 @@ func TestBackupsArePruned(t *testing.T) {
 		s.run(1, "CREATE TABLE kept (a INT) START TRANSACTION")
 		s.run(pruneAbove, job)
 		const stepsPerBackup = 3
-		if n := s.h.lineage.len(); n > stepsPerBackup*(maxGoneHeirs+1)+compactAfter || !s.inherits(name, "a") {
+		if n := s.h.lineage.len(); n > stepsPerBackup*(maxRememberedDrops+1)+compactAfter || !s.inherits(name, "a") {
 			t.Errorf("%s: %d steps; inherits: %t", job, n, s.inherits(name, "a"))
 		}
 	}
@@ -112,14 +112,14 @@ func TestRestoresRecordNothing(t *testing.T) {
 
 // I16: pruning keeps the steps that carry a rule.
 func TestPruningLosesNoRule(t *testing.T) {
-	lowerMaxGoneHeirs(t)
+	lowerMaxRememberedDrops(t)
 	for _, c := range []struct{ before, after string }{
 		{"DROP TABLE w", "CREATE TABLE w (a INT)"},
 		{"CREATE TABLE new LIKE w; RENAME TABLE w TO old, new TO w; DROP TABLE old", "ALTER TABLE w ADD c INT"},
 	} {
 		s := newScripted("shop.t")
 		s.run(1, "RENAME TABLE t TO w; "+c.before)
-		s.run(maxGoneHeirs+pruneAbove, "CREATE TABLE day# LIKE u; DROP TABLE day#")
+		s.run(maxRememberedDrops+pruneAbove, "CREATE TABLE day# LIKE u; DROP TABLE day#")
 		s.run(1, c.after)
 		if !s.inherits("w", "a") {
 			t.Errorf("%s: the rule is lost", c.before)
@@ -137,11 +137,11 @@ func TestWorkNameSpreadsNoRuleAfterPruning(t *testing.T) {
 	}
 }
 
-func TestGoneHeirsAreBounded(t *testing.T) {
-	lowerMaxGoneHeirs(t)
+func TestRememberedDropsAreBounded(t *testing.T) {
+	lowerMaxRememberedDrops(t)
 	s := newScripted("shop.t")
 	s.run(1, makeHeir)
-	s.run(maxGoneHeirs+1000, "CREATE TABLE day# LIKE w; DROP TABLE day#")
+	s.run(maxRememberedDrops+1000, "CREATE TABLE day# LIKE w; DROP TABLE day#")
 	for table, want := range map[string]bool{"w": true, "day0": false, "day1001": true} {
 		if s.inherits(table, "z") != want {
 			t.Errorf("%s: want %t", table, want)

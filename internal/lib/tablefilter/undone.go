@@ -5,28 +5,54 @@ import (
 	"slices"
 )
 
-// maxOrderSteps bounds the pairs of patterns that Undone looks at.
-const maxOrderSteps = 1 << 20
+// The last pattern that matches a table wins. So the list [!shop.cards, shop.*] publishes
+// shop.cards, although its author meant to exclude it. This file finds such exclusions, so that
+// the configuration can refuse the list or warn, and suggests an order in which they apply.
+//
+// It guarantees that a reported exclusion is really undone: a later inclusion has all its tables
+// (or, for InSomeDatabase, all that are in the inclusion's databases), and no exclusion after that
+// one has them all again. It may miss an exclusion, but it never refuses a list without that proof.
+//
+//	List                             Result
+//	!a.x  a.*                        undone; the suggested order is a.* !a.x
+//	a.*  !a.x  *.*  !a.x             not undone: the exclusion is repeated
+//	a.*  !a.tmp_*  a.tmp_keep        not undone: the last pattern is a deliberate exception
+//	a.*  !*.tmp_*  b.*               undone only InSomeDatabase, namely in b
+//
+// The proof rests on Range.Within, which never claims that one pattern has all tables of another
+// unless it does, apart from the letter case that one of them ignores. A very long list can use up
+// maxComparisons. Every search then ends without a proof, so nothing more is reported.
 
-// Undoing is an exclusion and a later pattern that selects its tables again, as indexes in their list.
-type Undoing struct{ Exclusion, By int }
+// maxComparisons bounds the pairs of patterns that Undone looks at.
+const maxComparisons = 1 << 20
+
+// Extent says where an exclusion must be undone to be reported.
+type Extent int
+
+// The extents.
+const (
+	Everywhere     Extent = iota // the exclusion has no effect at all
+	InSomeDatabase               // it may still apply in other databases
+)
+
+// UndoneExclusion is an exclusion and the last pattern that selects its tables again, as indexes in their list.
+type UndoneExclusion struct{ Exclusion, By int }
 
 // Undone returns the exclusions that a later pattern undoes, and the list in an order in
-// which they apply. Unless wholly is set, it suffices that they are undone in some databases.
-// It ignores a pattern that includes only some of an exclusion's tables again.
-func Undone(patterns []string, wholly bool) (undone []Undoing, corrected []string) {
+// which they apply. Both are nil if there are none.
+func Undone(patterns []string, extent Extent) (undone []UndoneExclusion, corrected []string) {
 	f, err := New(patterns)
 	if err != nil {
 		return nil, nil // validation reports it
 	}
-	o := &order{rules: f.rules, wholly: wholly}
-	for i := range f.rules {
-		o.ranges = append(o.ranges, f.rules[i].tables())
+	c := &orderCheck{extent: extent}
+	for i, r := range f.rules {
+		c.list = append(c.list, listEntry{r, patterns[i], r.tables()})
 	}
-	for i := range f.rules {
-		for by := len(f.rules) - 1; f.rules[i].exclude && by > i && o.step(); by-- {
-			if o.undoes(by, i) {
-				undone = append(undone, Undoing{i, by})
+	for i, entry := range c.list {
+		for by := len(c.list) - 1; entry.exclude && by > i && c.mayCompare(); by-- {
+			if c.undoes(by, i) {
+				undone = append(undone, UndoneExclusion{i, by})
 				break
 			}
 		}
@@ -34,80 +60,94 @@ func Undone(patterns []string, wholly bool) (undone []Undoing, corrected []strin
 	if len(undone) == 0 {
 		return nil, nil
 	}
-	for _, i := range o.corrected(undone) {
-		corrected = append(corrected, patterns[i])
-	}
-	return undone, corrected
+	return undone, c.reorder(undone)
 }
 
-// order compares the patterns of one list.
-type order struct {
-	rules  []rule
-	ranges []Range
-	wholly bool
-	steps  int
+// listEntry is one pattern of a list.
+type listEntry struct {
+	rule
+	written string
+	matched Range
 }
 
-func (o *order) step() bool {
-	o.steps++
-	return o.steps < maxOrderSteps
+// orderCheck is one call of Undone. Only comparisons changes.
+type orderCheck struct {
+	list        []listEntry
+	extent      Extent
+	comparisons int
 }
 
-// undoes reports whether the pattern by undoes an earlier exclusion, and no later one repeats that.
-func (o *order) undoes(by, exclusion int) bool {
-	excluded, included := o.ranges[exclusion], o.ranges[by]
+// mayCompare counts a comparison, and reports whether it is within the limit.
+func (c *orderCheck) mayCompare() bool {
+	c.comparisons++
+	return c.comparisons < maxComparisons
+}
+
+// undoes reports whether the pattern at the index by undoes an earlier exclusion.
+func (c *orderCheck) undoes(by, exclusion int) bool {
+	later := c.list[by]
+	excluded, included := c.list[exclusion].matched, later.matched
 	schema, _ := excluded.Names()
-	outOfReach := IsSystem(schema) && !o.rules[by].explicit
-	if o.rules[by].exclude || outOfReach {
+	missesSystemSchema := IsSystem(schema) && !later.explicit // a wildcard does not select those
+	if later.exclude || missesSystemSchema {
 		return false
 	}
-	if included.Within(excluded) { // an exception, unless it is the same pattern
+	if included.Within(excluded) {
+		// That is a deliberate exception, unless both patterns are the same, also in their letter case.
 		included.fold = false
 		excluded.fold = false
-	} else if !o.wholly && !excluded.Within(included) && !o.covered(included, false, 0, exclusion) {
-		// The pattern adds tables, as shop.* does after !*.tmp, so only its databases count.
-		narrowed := Range{schema: included.schema, table: excluded.table, fold: excluded.fold}
-		if narrowed.Within(excluded) {
-			excluded = narrowed
+	} else if c.extent == InSomeDatabase && !excluded.Within(included) {
+		// If the pattern adds tables to the list, as shop.* does after !*.tmp, only its databases count.
+		addsTables := c.provesNoneHas(included, c.list[:exclusion], false)
+		inItsDatabases := Range{schema: included.schema, table: excluded.table, fold: excluded.fold}
+		if addsTables && inItsDatabases.Within(excluded) {
+			excluded = inItsDatabases
 		}
 	}
-	return excluded.Within(included) && !o.covered(excluded, true, by, len(o.rules))
+	return excluded.Within(included) && c.provesNoneHas(excluded, c.list[by:], true)
 }
 
-// covered reports whether one exclusion, or else one inclusion, between two indexes has all tables of r.
-// It is true once the steps are used up, which avoids a false warning.
-func (o *order) covered(r Range, exclude bool, from, to int) bool {
-	for i := from; i < to; i++ {
-		found := o.rules[i].exclude == exclude && r.Within(o.ranges[i])
-		if found || !o.step() {
-			return true
+// provesNoneHas reports whether none of the exclusions among some entries has all tables of r. If
+// exclude is false, it looks at the inclusions instead. A search that reaches the limit proves nothing.
+func (c *orderCheck) provesNoneHas(r Range, entries []listEntry, exclude bool) bool {
+	for _, e := range entries {
+		has := e.exclude == exclude && r.Within(e.matched)
+		if has || !c.mayCompare() {
+			return false
 		}
 	}
-	return false
+	return true
 }
 
-// corrected returns the indexes of the patterns, with each undone exclusion and its exceptions
-// after the pattern that undoes it. Leading exclusions move too, because they select all other tables.
-func (o *order) corrected(undone []Undoing) []int {
-	indexes := make([]int, len(o.rules))
-	after := make([]int, len(o.rules)) // the pattern that each must follow; 0 if it stays
+// reorder returns the patterns, with each undone exclusion directly after the pattern that undoes it.
+// Patterns only move toward the end, and those that move to one place keep their order.
+func (c *orderCheck) reorder(undone []UndoneExclusion) (patterns []string) {
+	moveAfter := make([]int, len(c.list)) // the index that each pattern must follow; 0 if it stays
 	for _, u := range undone {
-		after[u.Exclusion] = u.By
+		moveAfter[u.Exclusion] = u.By
 	}
-	last := slices.Max(after)
-	for i := 0; o.rules[i].exclude; i++ {
-		after[i] = cmp.Or(after[i], last)
+	// A list that begins with an exclusion selects all other tables, so no exclusion may stay in front.
+	last := slices.Max(moveAfter)
+	for i := 0; c.list[i].exclude; i++ {
+		moveAfter[i] = cmp.Or(moveAfter[i], last)
 	}
-	for i := range indexes {
-		indexes[i] = i
-		for j := i + 1; j < after[i] && o.step(); j++ {
-			if o.ranges[j].Within(o.ranges[i]) && !o.ranges[i].Within(o.ranges[j]) {
-				after[j] = max(after[j], after[i])
+	moved := map[int][]string{} // by the index that they follow
+	for i, entry := range c.list {
+		target := moveAfter[i]
+		if target == 0 {
+			patterns = append(patterns, entry.written)
+		} else {
+			moved[target] = append(moved[target], entry.written)
+		}
+		patterns = append(patterns, moved[i]...)
+
+		// The exceptions that a pattern jumps over move with it, or it would undo them.
+		for j := i + 1; j < target && c.mayCompare(); j++ {
+			other := c.list[j].matched
+			if other.Within(entry.matched) && !entry.matched.Within(other) {
+				moveAfter[j] = max(moveAfter[j], target)
 			}
 		}
 	}
-	slices.SortStableFunc(indexes, func(a, b int) int {
-		return cmp.Or(cmp.Compare(max(a, after[a]), max(b, after[b])), cmp.Compare(after[a], after[b]))
-	})
-	return indexes
+	return patterns
 }

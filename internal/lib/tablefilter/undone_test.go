@@ -43,11 +43,11 @@ func TestUndone(t *testing.T) {
 		"a.* !*.tmp_* b.* !b.tmp_*":          "",
 		"a.* !a.tmp_* a.tmp_keep_* !a.tmp_keep_old": "",
 	} {
-		undone, corrected := Undone(strings.Fields(list), false)
+		undone, corrected := Undone(strings.Fields(list), InSomeDatabase)
 		if got := strings.Join(corrected, " "); got != want || (len(undone) == 0) != (want == "") {
 			t.Errorf("%s: got %q (%v), want %q", list, got, undone, want)
 		}
-		if again, _ := Undone(corrected, false); len(again) > 0 {
+		if again, _ := Undone(corrected, InSomeDatabase); len(again) > 0 {
 			t.Errorf("%s: the corrected list undoes %v", list, again)
 		}
 	}
@@ -64,7 +64,7 @@ func TestWhollyUndone(t *testing.T) {
 		"a.* !a.tmp_* a.tmp_keep": false,
 		"!mysql.* *.*":            false,
 	} {
-		if undone, _ := Undone(strings.Fields(list), true); (len(undone) > 0) != want {
+		if undone, _ := Undone(strings.Fields(list), Everywhere); (len(undone) > 0) != want {
 			t.Errorf("%s: got %v", list, undone)
 		}
 	}
@@ -75,7 +75,7 @@ func TestUndoneInALongList(t *testing.T) {
 	for i := range 5000 {
 		list = append(list, fmt.Sprintf("!shop.t%d", i))
 	}
-	undone, corrected := Undone(append(list, "shop.*"), true)
+	undone, corrected := Undone(append(list, "shop.*"), Everywhere)
 	if len(undone) != len(list) || corrected[0] != "shop.*" {
 		t.Errorf("%d are undone, and the corrected list starts with %s", len(undone), corrected[0])
 	}
