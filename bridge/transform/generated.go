@@ -101,7 +101,7 @@ func (p *Program) namedTreatment(t *event.Table, column string) treatment {
 // keeps reports whether a rule lets a generated column pass, under any of its names.
 func (p *Program) keeps(t *event.Table, column string) bool {
 	names := []event.Alias{{Schema: t.Schema, Table: t.Name, Column: column}}
-	if !p.released(t) {
+	if !p.releasedByName(t) {
 		names = append(names, t.Aliases(column)...)
 	}
 	for _, r := range p.columns {

@@ -9,15 +9,31 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// A column rule follows the data (I16): it also covers a column that has the
-// names in the rule earlier or later, or that was copied from such a column.
+// A column rule follows the data (I16: a protected value is never published under another name).
+// This file guarantees that a rule also covers each column that has the rule's names earlier or
+// later, or that was copied from such a column. Only an entry with inherit: false ends that.
+//
+// The schema history gives each column its aliases, which are those other names. Suppose that the
+// rule for users has include: [id, email] and mask: [email], and that its third column is phone:
+//
+//	CREATE TABLE clients LIKE users
+//	ALTER TABLE clients RENAME COLUMN email TO mail, ADD note TEXT
+//
+//	Column of clients  Alias                 Result
+//	mail               users.email           masked
+//	phone              users.phone           omitted, because the include list hid it in users
+//	note               users.note, as added  published, because users never had its values
+//
+// Each match with an alias becomes a selector for the column's present name. It joins the table's own
+// selectors and replaces none. A column gets the strictest treatment among its selectors, so a rule of
+// another table can hide a value, but never reveal one.
 
-// released reports whether an entry with inherit: false names the table.
-func (p *Program) released(t *event.Table) bool {
+// releasedByName reports whether an entry with inherit: false names the table.
+func (p *Program) releasedByName(t *event.Table) bool {
 	return slices.ContainsFunc(p.columns, func(r *columnRule) bool { return r.NoInherit && r.names(r.Table, t) })
 }
 
-// inheritsNothing is like released, but also accepts wildcards. These can match the table of a rule too,
+// inheritsNothing is like releasedByName, but also accepts wildcards. These can match the table of a rule too,
 // so that rule still follows its renamed columns.
 func (p *Program) inheritsNothing(t *event.Table) bool {
 	return slices.ContainsFunc(p.columns, func(r *columnRule) bool { return r.NoInherit && r.releases(t) })
@@ -29,7 +45,7 @@ func (p *Program) rulesOf(t *event.Table) (own, inherited []*columnRule) {
 	if len(p.columns) == 0 {
 		return nil, nil
 	}
-	if p.released(t) {
+	if p.releasedByName(t) {
 		return slices.DeleteFunc(slices.Clone(p.columns), func(r *columnRule) bool { return !r.matches(t) }), nil
 	}
 	var aliases []event.Alias
@@ -57,7 +73,7 @@ func (p *Program) namedSelectors(t *event.Table) (all []selector) {
 	for _, r := range own {
 		all = append(all, r.selectors...)
 	}
-	if len(own)+len(inherited) == 0 || p.released(t) {
+	if len(own)+len(inherited) == 0 || p.releasedByName(t) {
 		return all
 	}
 	for i := range t.Columns {
@@ -68,13 +84,15 @@ func (p *Program) namedSelectors(t *event.Table) (all []selector) {
 	return all
 }
 
-// inheritColumn adds the selectors that reach a column through its aliases.
+// inheritColumn adds the selectors that reach a column through its aliases. own and inherited are from rulesOf.
 func inheritColumn(all []selector, t *event.Table, column string, own, inherited []*columnRule) []selector {
 	add := func(how treatment, a event.Alias, name string) {
-		how.orRemove = a.Dropped || a.Guessed
+		how.orRemove = a.Dropped || a.Guessed // the column may hold other data, which is no reason to stop
 		how.guessed = a.Guessed
 		all = append(all, selector{treatment: how, name: name, pattern: exactly(column), via: &a})
 	}
+	// An inherited include list must not hide the columns that the copy has added, so it is not
+	// applied as a list. It omits this column unless some entry for the same original names it.
 	var omissions []selector
 	listedIn := map[event.Name]bool{} // the include list of one original does not widen another's
 	aliases := t.Aliases(column)
@@ -86,14 +104,16 @@ func inheritColumn(all []selector, t *event.Table, column string, own, inherited
 			}
 			for _, s := range r.selectors {
 				named := s.pattern.MatchString(a.Column)
+				inheritedInclude := s.action == included && !isOwn
+				appliesAlready := isOwn && s.pattern.MatchString(column) // see namedSelectors
 				switch {
-				case s.action == included && !isOwn:
+				case inheritedInclude:
 					if named {
 						listedIn[event.Name{Schema: a.Schema, Name: a.Table}] = true
 					} else if !a.Added { // it hides only what it hid in the original
 						omissions = append(omissions, selector{action: omitted, rule: r, via: &a})
 					}
-				case named && !(isOwn && s.pattern.MatchString(column)):
+				case named && !appliesAlready:
 					add(s.treatment, a, s.name)
 				}
 			}

@@ -12,7 +12,19 @@ import (
 
 // The binlog shows that CREATE TABLE ... SELECT filled a table, but not from where. So the table
 // counts as a copy of each table with column rules that has all of its columns, or only columns
-// that it has too (I16). Such a step is marked as guessed.
+// that it has too (I16: a protected value is never published in a copy). Such a step is marked as guessed.
+//
+// Suppose that a rule masks email in tenant_*.users, which have the columns id, name and email:
+//
+//	Statement in tenant_2                                Step
+//	CREATE TABLE bak AS SELECT id, email FROM users      a copy of tenant_2.users, so email is masked
+//	CREATE TABLE more AS SELECT *, 1 AS n FROM users     likewise
+//	CREATE TABLE mixed AS SELECT email, 1 AS n FROM ...  none: neither table has all columns of the other
+//
+// The users of every tenant fit the first statement, but one step is enough. The search takes the
+// likeliest original first, and notes each protection that it brings: which rule reaches which
+// column, and under which name. It skips an original only if that brings no other protection. So the
+// new table gets the same rules as with a step from every possible original.
 //
 // For any other new table, see resemblance.go.
 
@@ -34,33 +46,35 @@ func (v *View) newSearch(after *step, selected bool) *originalSearch {
 }
 
 // forColumnRules returns the steps that column rules follow.
-func (s *originalSearch) forColumnRules(backup ddl.Change) (steps []*step, err error) {
+func (s *originalSearch) forColumnRules(created ddl.Change) (steps []*step, err error) {
 	noRules := s.ruled != nil && len(s.ruled) == 0
-	if noRules || backup.Name.Table == "" {
+	if noRules || created.Name.Table == "" {
 		return nil, nil
 	}
-	columns := append(allColumns(backup.Table), "")
+	columns := append(allColumns(created.Table), "") // "" stands for the table itself
 
 	// A step must add protection. Otherwise, each backup would get one for each tenant and each older backup.
-	covered := s.protections(backup.Name, nil, columns)
-	adds := func(found map[protection]bool) bool {
+	covered := s.protections(created.Name, nil, columns)
+	addsProtection := func(found map[protection]bool) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(found)), func(p protection) bool { return !covered[p] })
 	}
-	for _, n := range s.candidates(backup) {
+	for _, n := range s.candidates(created) {
 		lineage := s.v.lineage.lineage.of(n, s.after)
-		if !adds(s.protections(n, lineage, columns)) {
+		// Even with all columns it might add nothing, which saves the lookup of its definition.
+		if !addsProtection(s.protections(n, lineage, columns)) {
 			continue
 		}
 		def, possible, err := s.definition(lineage)
 		if err != nil {
 			return nil, err
 		}
-		if !possible || !s.explains(ddl.Change{Name: n, Table: def}, backup) {
+		if !possible || !s.explains(ddl.Change{Name: n, Table: def}, created) {
 			continue
 		}
-		guess := &step{Kind: stepCopy, From: n, To: backup.Name, Columns: allColumns(def), Guessed: true}
+		guess := &step{Kind: stepCopy, From: n, To: created.Name, Columns: allColumns(def), Guessed: true}
+		// It protects only the columns that it has, and another original may have the rest.
 		shared := slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return trail{column: name}.isMissingFrom(guess) })
-		if found := s.protections(n, lineage, shared); adds(found) {
+		if found := s.protections(n, lineage, shared); addsProtection(found) {
 			maps.Copy(covered, found)
 			steps = append(steps, guess)
 		}
@@ -76,35 +90,37 @@ func (s *originalSearch) explains(original, created ddl.Change) bool {
 	return resemble(original, created) != unrelated
 }
 
-// candidates returns enough of the tables that have or inherit rules, the likeliest originals first.
+// candidates returns the tables that have or inherit rules, the likeliest originals first. Of tables
+// that are alike, it returns only a few; see table_index.go.
 func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
-	kept, backup := s.v.lineage, created.Name
 	x := s.index()
 	tables := tableSet{}
 	if s.selected {
 		s.addUnlisted(tables, x.columnPatterns)
 		for _, c := range x.classes {
 			if c.columnRule && (!c.proven || s.explains(ddl.Change{Table: c.def}, created)) {
-				c.addOriginals(tables, backup)
+				c.addOriginals(tables, created.Name)
 			}
 		}
 	} else {
 		for _, column := range allColumns(created.Table) {
 			for _, c := range x.byColumn[strings.ToLower(column)] {
 				if hasColumnsOf(created.Table, c.def) {
-					c.addSamples(tables, backup)
-					c.addNamesakes(tables, backup)
+					c.addSamples(tables, created.Name)
+					c.addNamesakes(tables, created.Name)
 				}
 			}
 		}
 	}
+	// A table with a rule of its own precedes one that only inherits. Among equals, the same database comes first.
 	rank := map[ddl.Name]int{}
 	for n := range tables {
-		if n == backup || len(s.protections(n, kept.lineage.of(n, s.after), []string{""})) == 0 {
+		hasRules := len(s.protections(n, s.v.lineage.lineage.of(n, s.after), []string{""})) > 0
+		if n == created.Name || !hasRules {
 			continue
 		}
 		rank[n] = 0
-		if n.Schema != backup.Schema {
+		if n.Schema != created.Name.Schema {
 			rank[n]++
 		}
 		if !s.ruled.adds(n, ddl.Name{}) {

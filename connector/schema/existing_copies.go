@@ -8,6 +8,20 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 )
 
+// At a first start, the source may already have copies of protected tables, and no statement shows
+// that. This file guarantees that a captured table inherits if both its name and its columns say that
+// it is a copy (I16: a protected value is never published in a copy). Suppose that shop.users has rules:
+//
+//	Table           Columns            Inherits
+//	shop.users_bak  those of users     column rules, exclusions and filters
+//	old.users_2024  those of users     column rules, because it is in another database
+//	shop._users_gho any                as a work table of users
+//	shop.users_log  more than users    nothing
+//	shop.admins     those of users     nothing: it is more likely a sibling than a copy
+//
+// Names are compared first, so that only the databases with a possible copy are described. The steps
+// have no position, so they precede every reader, and a replay finds the same ones.
+
 // Catalog describes the tables that exist now.
 type Catalog struct {
 	Tables   func() ([]ddl.Name, error) // all that the account can see
@@ -20,9 +34,8 @@ type Catalog struct {
 // HasRules reports whether [History.SetRules] was given any rule.
 func (h *History) HasRules() bool { return len(h.lineage.knownRules(true)) > 0 || h.HasRowRules() }
 
-// FindCopies serves a first start, before which no statement was read. It links each captured table to a
-// protected original if it is named like that one's work table, or has exactly its columns and contains
-// its name. Without a name that says so, an existing table is more likely a sibling than a copy.
+// FindCopies serves a first start. It links each captured table to a protected original if it is
+// named like that one's work table, or has exactly its columns and contains its name.
 // The history must be loaded. A second call adds nothing twice.
 func (h *History) FindCopies(c Catalog) error {
 	names, err := c.Tables()
@@ -61,20 +74,20 @@ func (h *History) FindCopies(c Catalog) error {
 
 // linksByName returns the steps for work tables, and the guesses that the columns have yet to confirm.
 func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (work, guesses []step) {
-	columns := l.knownRules(true)
-	rows := l.rowRules()
+	columnRules := l.knownRules(true)
+	rowRules := l.rowRules()
 	exclusions := l.exclusionRules()
 	tables := setOf(names)
 	names = slices.SortedFunc(maps.Keys(tables), compareNames)
 
 	// Column rules also reach other databases. One tenant stands for all that have a table of that name.
-	elsewhere := map[string][]ddl.Name{}
-	for _, rule := range columns {
+	ruledByTable := map[string][]ddl.Name{}
+	for _, rule := range columnRules {
 		seen := map[string]bool{}
 		for _, n := range names {
 			if !seen[n.Table] && rule.Match(n.Schema, n.Table) {
 				seen[n.Table] = true
-				elsewhere[n.Table] = append(elsewhere[n.Table], n)
+				ruledByTable[n.Table] = append(ruledByTable[n.Table], n)
 			}
 		}
 	}
@@ -92,15 +105,16 @@ func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (w
 		}
 		originals := tableSet{}
 		for _, word := range wordsOf(n.Table) {
-			near := ddl.Name{Schema: n.Schema, Table: word}
-			_, exists := tables[near]
-			if exists && (columns.adds(near, n) || rows.adds(near, n)) {
-				originals[near] = nil
+			// The original may be in the same database, or for column rules in any.
+			local := ddl.Name{Schema: n.Schema, Table: word}
+			_, exists := tables[local]
+			if exists && (columnRules.adds(local, n) || rowRules.adds(local, n)) {
+				originals[local] = nil
 			}
-			for _, far := range elsewhere[word] {
-				sameRules := exists && !columns.adds(far, near) && near != n
-				if !sameRules && columns.adds(far, n) {
-					originals[far] = nil
+			for _, remote := range ruledByTable[word] {
+				localHasItsRules := exists && !columnRules.adds(remote, local) && local != n
+				if !localHasItsRules && columnRules.adds(remote, n) {
+					originals[remote] = nil
 				}
 			}
 		}

@@ -164,8 +164,13 @@ func (p *partitionState) renew(v verdict) {
 	if v.lost {
 		p.lowerLag(v.offset - p.stored)
 	}
-	p.base, p.sent = p.stored, p.stored
-	p.recovering, p.contested, p.refused, p.assumed = false, false, false, false
+	p.base = p.stored
+	p.sent = p.stored
+	// These doubts concern the batches of the former identity, which v has counted.
+	p.recovering = false
+	p.contested = false
+	p.refused = false
+	p.assumed = false
 	p.unread = nil
 }
 

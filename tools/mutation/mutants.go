@@ -201,7 +201,7 @@ var streamMutants = []mutant{
 	{"I16", "pruning keeps a rename that brought a rule", "schema.lineage.pruneUnused",
 		"!ruled.adds(s.From, s.To) && l.swapsInPlainCopy(s)", "l.swapsInPlainCopy(s)", "schema"},
 	{"I16", "a rule covers a column's other names", "transform.Program.namedSelectors",
-		"if len(own)+len(inherited) == 0 || p.released(t) {", "if true {", "transform"},
+		"if len(own)+len(inherited) == 0 || p.releasedByName(t) {", "if true {", "transform"},
 
 	{"I7", "what a cursor says is done is not handed out", "server.sub.done",
 		"if d.GTIDs.Contains(g) { return math.MaxInt64, nil }", "", "server"},
