@@ -11,17 +11,17 @@ import (
 	"github.com/binlogmq/binlogmq/server"
 )
 
-// chunkDone records that all messages of a chunk are confirmed or failed.
-func (s *session) chunkDone(ticket int64, ok bool) {
-	s.updateLedger(func() error { return s.ledger.done(ticket, ok) })
+// taskDone records that all messages of a task are confirmed or failed.
+func (s *session) taskDone(ticket int64, ok bool) {
+	s.updateTracker(func() error { return s.tracker.done(ticket, ok) })
 }
 
-// updateLedger applies a change under the lock, and signals if the oldest batch
+// updateTracker applies a change under the lock, and signals if the oldest batch
 // can then be acknowledged.
-func (s *session) updateLedger(change func() error) {
+func (s *session) updateTracker(change func() error) {
 	s.mu.Lock()
 	err := change()
-	_, _, ready := s.ledger.ready()
+	_, _, ready := s.tracker.ready()
 	s.mu.Unlock()
 	if err != nil {
 		bug(s.b.o.Logger, err)
@@ -88,10 +88,10 @@ func (s *session) acknowledge(ctx context.Context) error {
 	defer s.b.saved.ackMu.Unlock()
 	for {
 		s.mu.Lock()
-		batch, last, ok := s.ledger.ready()
+		batch, last, ok := s.tracker.ready()
 		var mark int64
 		if ok {
-			mark, s.counts = s.ledger.front(), s.ledger.frontCounts(s.counts)
+			mark, s.counts = s.tracker.front(), s.tracker.frontCounts(s.counts)
 		}
 		s.mu.Unlock()
 		if !ok {
@@ -111,7 +111,7 @@ func (s *session) acknowledge(ctx context.Context) error {
 		s.b.tries.Succeeded()
 		killpoint.Hit("bridge.acknowledged")
 		s.mu.Lock()
-		err = s.ledger.acked(batch)
+		err = s.tracker.acked(batch)
 		s.charge()
 		s.mu.Unlock()
 		if err != nil {

@@ -19,7 +19,7 @@ type slab struct {
 	size  int64 // bytes of memory, as the window counts them
 	small bool  // taken from smallSlabs
 
-	chunk  *chunk
+	task   *task
 	left   atomic.Int64 // messages not done
 	failed atomic.Bool
 }
@@ -39,7 +39,7 @@ func newSlab(large bool) *slab {
 }
 
 const (
-	smallRaw  = 2 << 10  // chunks up to this size get a small slab
+	smallRaw  = 2 << 10  // tasks up to this size get a small slab
 	smallSlab = 32 << 10 // maximum memory of a small slab
 	largeSlab = 2 << 20  // maximum memory of any reused slab
 )
@@ -49,7 +49,7 @@ const (
 func (s *slab) MessageDone(m *sink.Message, err error) {
 	if err != nil {
 		s.failed.Store(true)
-		s.chunk.session.messageFailed(m, err)
+		s.task.session.messageFailed(m, err)
 	}
 	s.drop(1)
 }
@@ -58,9 +58,9 @@ func (s *slab) MessageDone(m *sink.Message, err error) {
 func (s *slab) drop(n int64) {
 	switch left := s.left.Add(-n); {
 	case left == 0:
-		s.chunk.slabDone(s)
+		s.task.slabDone(s)
 	case left < 0:
-		bug(slog.Default(), fmt.Errorf("%w: more messages done than the slab has", errLedger))
+		bug(slog.Default(), fmt.Errorf("%w: more messages done than the slab has", errTracker))
 	}
 }
 
@@ -77,7 +77,7 @@ func takeSlab(small bool) *slab {
 }
 
 func (s *slab) recycle() {
-	s.chunk, s.size = nil, 0
+	s.task, s.size = nil, 0
 	s.failed.Store(false)
 	switch m := s.Memory(); {
 	case s.small && m <= smallSlab:
@@ -87,11 +87,11 @@ func (s *slab) recycle() {
 	}
 }
 
-// chunk is one encoding task: consecutive events of one batch. An event never
-// spans chunks, but its messages may span slabs.
-type chunk struct {
+// task is one piece of encoding work: consecutive events of one batch. An event never
+// spans tasks, but its messages may span slabs.
+type task struct {
 	session  *session
-	ticket   int64 // of its batch in the ledger
+	ticket   int64 // of its batch in the batch tracker
 	trace    *batchTrace
 	parts    []encode.Part
 	raw      int64
@@ -100,17 +100,17 @@ type chunk struct {
 	err      error // why encoding ended; set before the nil in out
 	ended    bool  // like Slab.Ended, but after the last slab; set before the nil in out
 
-	claimed atomic.Bool  // a goroutine is encoding the chunk
-	out     chan *slab   // a worker's output, terminated by nil; a chunk without out only carries err
+	claimed atomic.Bool  // a goroutine is encoding the task
+	out     chan *slab   // a worker's output, terminated by nil; a task without out only carries err
 	left    atomic.Int64 // slabs not done, plus one until the last is published
 	failed  atomic.Bool
 }
 
 // claim reports whether the caller is the one to encode c.
-func (c *chunk) claim() bool { return !c.claimed.Swap(true) }
+func (c *task) claim() bool { return !c.claimed.Swap(true) }
 
 // slabDone records that all messages of s are done.
-func (c *chunk) slabDone(s *slab) {
+func (c *task) slabDone(s *slab) {
 	se, size := c.session, s.size
 	if s.failed.Load() {
 		c.failed.Store(true)
@@ -120,7 +120,7 @@ func (c *chunk) slabDone(s *slab) {
 	}
 	s.recycle()
 	se.encoded.Add(-size)
-	c.drop() // first, so that the ledger is current when outstanding reaches 0
+	c.drop() // first, so that the batch tracker is current when outstanding reaches 0
 	if se.outstanding.Add(-1) == 0 {
 		wake.Up(se.idle)
 	}
@@ -128,17 +128,17 @@ func (c *chunk) slabDone(s *slab) {
 }
 
 // drop releases the reference held by one slab or by the publisher.
-func (c *chunk) drop() {
+func (c *task) drop() {
 	switch left := c.left.Add(-1); {
 	case left == 0:
 		se, ticket, ok := c.session, c.ticket, !c.failed.Load()
 		clear(c.parts)
 		c.parts, c.err, c.ended = c.parts[:0], nil, false
 		c.failed.Store(false)
-		se.chunks.Put(c)
-		se.chunkDone(ticket, ok)
+		se.tasks.Put(c)
+		se.taskDone(ticket, ok)
 	case left < 0:
-		bug(c.session.b.o.Logger, fmt.Errorf("%w: more slabs done than the chunk has", errLedger))
+		bug(c.session.b.o.Logger, fmt.Errorf("%w: more slabs done than the chunk has", errTracker))
 	}
 }
 

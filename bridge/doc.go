@@ -5,7 +5,7 @@
 // A [Bridge] serves one subscription and one sink. Completion propagates
 // through layers, each of which knows only the previous one:
 //
-//	message -> slab -> chunk -> batch -> contiguous prefix of batches -> Ack
+//	message -> slab -> task -> batch -> contiguous prefix of batches -> Ack
 //
 // # Goroutines
 //

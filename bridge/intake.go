@@ -11,8 +11,8 @@ import (
 	"github.com/binlogmq/binlogmq/server"
 )
 
-// pull fetches batches while the window has room and queues their chunks. It
-// returns when intake ends or after queuing an error chunk.
+// pull fetches batches while the window has room and queues their tasks. It
+// returns when intake ends or after queuing an error task.
 func (s *session) pull(intake, ctx context.Context) {
 	b := s.b
 	backoff, failing := b.backoff(), false
@@ -32,7 +32,7 @@ func (s *session) pull(intake, ctx context.Context) {
 		}
 		if err != nil {
 			if b.o.final(err) != nil {
-				s.enqueue(ctx, s.errorChunk(fmt.Errorf("get: %w", err)))
+				s.enqueue(ctx, s.errorTask(fmt.Errorf("get: %w", err)))
 				return
 			}
 			// In-flight messages are unaffected.
@@ -68,7 +68,7 @@ func (s *session) pull(intake, ctx context.Context) {
 	}
 }
 
-// take adds a batch to the ledger and queues its chunks. It returns false to
+// take adds a batch to the batch tracker and queues its tasks. It returns false to
 // end the intake.
 func (s *session) take(intake, ctx context.Context, batch *server.Batch, requested time.Time) bool {
 	var weight, last, rows int64
@@ -88,10 +88,10 @@ func (s *session) take(intake, ctx context.Context, batch *server.Batch, request
 	}
 	trace := s.observe(batch, rows, requested)
 	s.mu.Lock()
-	ticket := s.ledger.begin(batch.ID, weight, last)
+	ticket := s.tracker.begin(batch.ID, weight, last)
 	s.mu.Unlock()
 
-	var c *chunk
+	var c *task
 	push := func(e *event.Event) bool {
 		ready := c
 		c = nil
@@ -119,26 +119,26 @@ func (s *session) take(intake, ctx context.Context, batch *server.Batch, request
 			continue
 		}
 		if c == nil {
-			c = s.chunk(ticket)
+			c = s.task(ticket)
 			c.trace = trace
 		}
 		c.parts = append(c.parts, next)
 		c.mayOmit = c.mayOmit || next.MayOmit()
 		c.raw += int64(len(e.Raw))
-		if c.raw >= chunkBytes && !push(e) {
+		if c.raw >= taskBytes && !push(e) {
 			return false
 		}
 	}
 	if c != nil && !push(batch.Events[len(batch.Events)-1]) {
 		return false
 	}
-	s.updateLedger(func() error { return s.ledger.seal(ticket) })
+	s.updateTracker(func() error { return s.tracker.seal(ticket) })
 	return true
 }
 
 // stuck ends the intake at an event that cannot be planned. Earlier events are
 // still sent.
-func (s *session) stuck(intake, ctx context.Context, c *chunk, e *event.Event, err error) bool {
+func (s *session) stuck(intake, ctx context.Context, c *task, e *event.Event, err error) bool {
 	if intake.Err() != nil {
 		return false
 	}
@@ -149,18 +149,18 @@ func (s *session) stuck(intake, ctx context.Context, c *chunk, e *event.Event, e
 		}
 	}
 	if c == nil || s.enqueue(ctx, c) {
-		s.enqueue(ctx, s.errorChunk(err))
+		s.enqueue(ctx, s.errorTask(err))
 	}
 	return false
 }
 
-// chunk returns an empty chunk that is entered in the ledger.
-func (s *session) chunk(ticket int64) *chunk {
-	c := s.chunks.Get().(*chunk)
+// task returns an empty task that is entered in the batch tracker.
+func (s *session) task(ticket int64) *task {
+	c := s.tasks.Get().(*task)
 	c.ticket, c.raw, c.mayOmit = ticket, 0, false
 	c.left.Store(1)
 	s.mu.Lock()
-	err := s.ledger.add(ticket)
+	err := s.tracker.add(ticket)
 	s.mu.Unlock()
 	if err != nil {
 		bug(s.b.o.Logger, err)
@@ -168,14 +168,14 @@ func (s *session) chunk(ticket int64) *chunk {
 	return c
 }
 
-// errorChunk returns a chunk of no batch that only carries an error.
-func (s *session) errorChunk(err error) *chunk {
-	return &chunk{session: s, err: err}
+// errorTask returns a task of no batch that only carries an error.
+func (s *session) errorTask(err error) *task {
+	return &task{session: s, err: err}
 }
 
-// enqueue queues a chunk. The publisher encodes a lone chunk itself; otherwise the
-// chunk is also offered to the workers.
-func (s *session) enqueue(ctx context.Context, c *chunk) bool {
+// enqueue queues a task. The publisher encodes a lone task itself; otherwise the
+// task is also offered to the workers.
+func (s *session) enqueue(ctx context.Context, c *task) bool {
 	waiting := len(s.order) > 0
 	onlyError := c.out == nil
 	if !onlyError {

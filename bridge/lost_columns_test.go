@@ -45,7 +45,7 @@ func planFrom(t *testing.T, st *State, options func(*Options), events []*event.E
 	b := testBridge(t, options)
 	b.saved.state = *st.clone()
 	built(b.saved.State()) // fills the encoder's caches
-	s := built(b.encoder.NewSession(t.Context(), b.topics, encode.Start{}))
+	s := built(b.encoder.NewEncoding(t.Context(), b.topics, encode.Start{}))
 	for _, e := range events {
 		if _, _, err = s.Plan(t.Context(), e, e.Ordinal); err != nil {
 			stopped = e

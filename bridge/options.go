@@ -137,12 +137,12 @@ func NewOptions(d *config.Destination, s *config.Sink) Options {
 	}
 }
 
-// chunkBytes is the raw data per encoding task: large enough to amortize the
+// taskBytes is the raw data per encoding task: large enough to amortize the
 // handoff, and small enough for two cores to share a batch.
-const chunkBytes = 64 << 10
+const taskBytes = 64 << 10
 
-// chunkSlabs is how many slabs a worker may encode ahead of the publisher.
-const chunkSlabs = 8
+// taskSlabs is how many slabs a worker may encode ahead of the publisher.
+const taskSlabs = 8
 
 // setDefaults fills in the options that no key sets, or whose default depends on the machine.
 func (o *Options) setDefaults() {

@@ -146,8 +146,8 @@ func (t *txnRows) add(row int64, sub uint16) (bytes int) {
 	return bytes + spanBytes
 }
 
-// mark identifies a message's change, as parsed from its headers.
-type mark struct {
+// changeID identifies a message's change, as parsed from its headers.
+type changeID struct {
 	id       txnID
 	row      int64 // plus one; 0: a statement; encode.TruncateRow
 	sub      uint16
@@ -155,7 +155,7 @@ type mark struct {
 }
 
 // addTo notes the message in an index, and returns how many bytes that took.
-func (m *mark) addTo(index map[txnID]*txnRows) (bytes int) {
+func (m *changeID) addTo(index map[txnID]*txnRows) (bytes int) {
 	t := index[m.id]
 	if t == nil {
 		t, bytes = new(txnRows), txnBytes+len(m.id.snapshot)
@@ -164,10 +164,10 @@ func (m *mark) addTo(index map[txnID]*txnRows) (bytes int) {
 	return bytes + t.add(m.row, m.sub)
 }
 
-// parseMark parses the headers of a stored message. ok is false if they do not
+// parseChangeID parses the headers of a stored message. ok is false if they do not
 // identify a change. statements is true if the topic may contain DDL. Truncates
 // are recognized by the op header, which they always have.
-func parseMark(headers []sink.Header, statements bool) (m mark, ok bool) {
+func parseChangeID(headers []sink.Header, statements bool) (m changeID, ok bool) {
 	var err error
 	truncate := false
 	for _, h := range headers {
@@ -175,19 +175,19 @@ func parseMark(headers []sink.Header, statements bool) (m mark, ok bool) {
 		switch h.Name {
 		case headername.GTID:
 			if m.id.gtid, err = event.ParseGTID(v); err != nil {
-				return mark{}, false
+				return changeID{}, false
 			}
 		case headername.Origin:
 			m.id.origin = encode.ParseOrigin(v)
 		case headername.Snapshot:
 			s, err := event.ParseSnapshot(v)
 			if err != nil {
-				return mark{}, false
+				return changeID{}, false
 			}
 			m.id.snapshot, m.id.chunk = s.ID, s.Chunk
 		case headername.Row:
 			if m.row, err = strconv.ParseInt(v, 10, 64); err != nil || m.row < 0 {
-				return mark{}, false
+				return changeID{}, false
 			}
 			m.row++
 		case headername.Seq:
@@ -197,7 +197,7 @@ func parseMark(headers []sink.Header, statements bool) (m mark, ok bool) {
 		case headername.Sub:
 			n, err := strconv.ParseUint(v, 10, 16)
 			if err != nil {
-				return mark{}, false
+				return changeID{}, false
 			}
 			m.sub = uint16(n)
 		}

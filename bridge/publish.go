@@ -8,7 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// serial reports whether the publisher encodes all chunks itself, because
+// serial reports whether the publisher encodes all tasks itself, because
 // messages depend on earlier ones.
 func (s *session) serial() bool {
 	return s.b.reconciler.sequential.Load() || s.encoding.Serial()
@@ -20,12 +20,12 @@ func (s *session) encodingChangesState() bool {
 	return s.b.reconciler.sequential.Load() || s.encoding.WriterAddsTopics()
 }
 
-// encodeWork encodes chunks ahead of the publisher. A chunk received from work
+// encodeWork encodes tasks ahead of the publisher. A task received from work
 // may since have been sent, recycled and queued again. Claiming it is still
 // safe.
 func (s *session) encodeWork(ctx context.Context) {
-	var c *chunk
-	x := &chunkEncoder{writer: s.encoding.NewWriter(ctx), yield: func(sl *slab) bool {
+	var c *task
+	x := &taskEncoder{writer: s.encoding.NewWriter(ctx), yield: func(sl *slab) bool {
 		select {
 		case c.out <- sl:
 			return true
@@ -54,13 +54,13 @@ func (s *session) encodeWork(ctx context.Context) {
 
 // publish passes messages to the sink in order until the queue closes.
 func (s *session) publish(ctx context.Context) error {
-	var c *chunk
+	var c *task
 	var failure error
 	send := func(sl *slab) bool {
 		failure = s.send(ctx, c, sl)
 		return failure == nil
 	}
-	x := &chunkEncoder{writer: s.encoding.NewWriter(ctx), yield: send}
+	x := &taskEncoder{writer: s.encoding.NewWriter(ctx), yield: send}
 	for c = range s.order { // the end of ctx also ends the intake, which closes the queue
 		if ctx.Err() != nil {
 			break
@@ -126,14 +126,14 @@ func (s *session) sinkMark() int64 {
 }
 
 // mark records the sink's mark and the transaction counts for a batch, before
-// its last chunk can complete.
+// its last task can complete.
 func (s *session) mark(ticket int64) {
 	if s.b.stateful == nil && s.b.o.Transactions == nil {
 		return
 	}
 	m := s.sinkMark()
 	s.mu.Lock()
-	err := cmp.Or(s.ledger.mark(ticket, m), s.ledger.count(ticket, s.encoding.OpenTransaction()))
+	err := cmp.Or(s.tracker.mark(ticket, m), s.tracker.count(ticket, s.encoding.OpenTransaction()))
 	s.mu.Unlock()
 	if err != nil {
 		bug(s.b.o.Logger, err)
@@ -142,10 +142,10 @@ func (s *session) mark(ticket int64) {
 
 // send publishes one slab. Once the sink accepts all of its messages, the slab
 // may be recycled at any time.
-func (s *session) send(ctx context.Context, c *chunk, sl *slab) error {
+func (s *session) send(ctx context.Context, c *task, sl *slab) error {
 	n := len(sl.Messages)
 	s.b.stats.rows.Add(sl.Rows)
-	sl.chunk = c
+	sl.task = c
 	sl.left.Store(int64(n))
 	c.left.Add(1)
 	s.outstanding.Add(1)

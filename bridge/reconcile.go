@@ -149,7 +149,7 @@ func (t reconciledTopic) Skip(m *sink.Message, txn *event.Txn, row int64) bool {
 	}
 	sub, truncate := m.SubIndex, row == encode.TruncateRow
 	if truncate {
-		sub = 0 // see parseMark
+		sub = 0 // see parseChangeID
 	}
 	if !t.present.resent.has(idOf(txn), row, sub) && t.reconciler.mustSend(m, t.present.has(idOf(txn), row, sub), truncate) {
 		return false
@@ -207,7 +207,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 			part = -1
 		}
 		err := reader.ReadBack(ctx, topic, part, from, func(s *sink.Stored) error {
-			m, ok := parseMark(s.Headers, topic == rc.ddlTopic)
+			m, ok := parseChangeID(s.Headers, topic == rc.ddlTopic)
 			if !ok {
 				if !r.asked {
 					return nil // presumably from another producer

@@ -108,7 +108,7 @@ func TestParseMark(t *testing.T) {
 		{h("snapshot", "", "row", "0"), false, false, 0, 0},
 		{h("snapshot", "s/7", "gtid", g, "row", "0"), true, false, 0, 0},
 	} {
-		m, ok := parseMark(c.headers, c.ddl)
+		m, ok := parseChangeID(c.headers, c.ddl)
 		want := txnID{gtid: event.GTID{SID: [16]byte{1}, Seq: 7}}
 		if m.id.chunk > 0 {
 			want = txnID{snapshot: "s/1", chunk: 7}
@@ -124,7 +124,7 @@ func FuzzParseMark(f *testing.F) {
 	f.Add("gtid", "0-1-5", "", "")
 	f.Add("snapshot", "s/5", "3", "1")
 	f.Fuzz(func(t *testing.T, name, gtid, row, sub string) {
-		m, ok := parseMark([]sink.Header{{Name: name, Value: []byte(gtid)}, {Name: "row", Value: []byte(row)}, {Name: "sub", Value: []byte(sub)}}, false)
+		m, ok := parseChangeID([]sink.Header{{Name: name, Value: []byte(gtid)}, {Name: "row", Value: []byte(row)}, {Name: "sub", Value: []byte(sub)}}, false)
 		if ok && (m.row < 1 || m.id.gtid.IsZero() == (m.id.chunk == 0)) {
 			t.Fatalf("%q %q %q %q: %+v", name, gtid, row, sub, m)
 		}

@@ -133,14 +133,14 @@ func TestWithheldRowsStayWithheldAfterAnotherCrash(t *testing.T) {
 		b.saved.state = *state.clone()
 		s := newSession(b)
 		must(t, s.startEncoding(t.Context()))
-		c := &chunk{session: s}
+		c := &task{session: s}
 		for _, e := range h.events[1 : 1+run.rows] {
 			part, _, err := s.encoding.Plan(t.Context(), e, run.rows)
 			must(t, err)
 			c.parts = append(c.parts, part)
 		}
 		var keys []string
-		x := &chunkEncoder{writer: s.encoding.NewWriter(t.Context()), yield: func(sl *slab) bool {
+		x := &taskEncoder{writer: s.encoding.NewWriter(t.Context()), yield: func(sl *slab) bool {
 			for i := range sl.Messages {
 				keys = append(keys, string(sl.Messages[i].Key))
 			}

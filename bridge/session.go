@@ -16,8 +16,8 @@ import (
 // so results of a failed attempt cannot count toward the next one.
 type session struct {
 	b        *Bridge
-	encoding *encode.Session // set by startEncoding
-	offset   int64           // sequence = ordinal + offset
+	encoding *encode.Encoding // set by startEncoding
+	offset   int64            // sequence = ordinal + offset
 
 	// See finishUpgrade.
 	upgrading  bool
@@ -26,8 +26,8 @@ type session struct {
 	publishing sync.Mutex                // serializes Sink.Publish, which heartbeats may share
 	counts     *encode.TransactionCounts // after the last acknowledged batch; guarded by savedState.ackMu
 
-	order chan *chunk // encoding tasks in the order of their messages
-	work  chan *chunk // the same tasks, for idle workers
+	order chan *task // encoding tasks in the order of their messages
+	work  chan *task // the same tasks, for idle workers
 
 	failed chan struct{} // closed with the first failure
 	once   sync.Once
@@ -37,22 +37,22 @@ type session struct {
 
 	sent           atomic.Bool   // something was published
 	lost           atomic.Bool   // a message may be stored without being confirmed
-	chunks         sync.Pool     // per session, because its workers may still reference recycled chunks
+	tasks          sync.Pool     // per session, because its workers may still reference recycled tasks
 	encoded        atomic.Int64  // bytes of slabs that are not done
 	outstanding    atomic.Int64  // slabs published and not done
-	unpublished    atomic.Int64  // chunks queued and not fully published
+	unpublished    atomic.Int64  // tasks queued and not fully published
 	fetching       atomic.Bool   // the intake is waiting for a batch
 	midTransaction atomic.Bool   // that batch continues a transaction
 	idle           chan struct{} // signalled when outstanding falls to 0
 	room           chan struct{} // signalled when the window may have room
-	acks           chan struct{} // signalled when the ledger may have a ready batch
+	acks           chan struct{} // signalled when the batch tracker may have a ready batch
 
 	account    *store.Account // of the window; set by run
 	unfinished int            // how many of the latest batches hold the open transaction; of the goroutine that pulls
 
 	mu       sync.Mutex // guards the fields below
-	ledger   ledger
-	observed []observedBatch // one per open batch of the ledger
+	tracker  batchTracker
+	observed []observedBatch // one per open batch of the batch tracker
 	dropped  []droppedRows   // of those batches, in binlog order
 }
 
@@ -60,11 +60,11 @@ func newSession(b *Bridge) *session {
 	queue := 4 * (b.o.Workers + 1)
 	s := &session{
 		b:     b,
-		order: make(chan *chunk, queue), work: make(chan *chunk, queue),
+		order: make(chan *task, queue), work: make(chan *task, queue),
 		failed: make(chan struct{}), idle: make(chan struct{}, 1), room: make(chan struct{}, 1), acks: make(chan struct{}, 1),
 	}
-	s.chunks.New = func() any {
-		c := &chunk{session: s, out: make(chan *slab, chunkSlabs)}
+	s.tasks.New = func() any {
+		c := &task{session: s, out: make(chan *slab, taskSlabs)}
 		c.claimed.Store(true)
 		return c
 	}
@@ -90,7 +90,7 @@ func (s *session) startEncoding(ctx context.Context) (err error) {
 	s.upgrading = start.EarlierBefore == unbounded || start.Safeguards.From == unbounded
 	s.sentBefore = b.replay.farthest
 	s.offset, s.counts = start.Offset, start.Transaction
-	s.encoding, err = b.encoder.NewSession(ctx, b.topics, start)
+	s.encoding, err = b.encoder.NewEncoding(ctx, b.topics, start)
 	return err
 }
 

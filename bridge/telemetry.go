@@ -39,8 +39,8 @@ func (s *session) observe(batch *server.Batch, rows int64, requested time.Time) 
 	return t
 }
 
-// observeDropped notes the rows of an encoded chunk that have no message.
-func (s *session) observeDropped(c *chunk) {
+// observeDropped notes the rows of an encoded task that have no message.
+func (s *session) observeDropped(c *task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range c.parts {

@@ -9,7 +9,7 @@ import (
 func (s *session) held() (batches int, bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ledger.pending(), s.ledger.bytes
+	return s.tracker.pending(), s.tracker.bytes
 }
 
 // awaitAcknowledged waits until no batch is outstanding.
@@ -28,7 +28,7 @@ func (s *session) awaitAcknowledged(ctx context.Context) bool {
 
 // windowFull reports whether the window has reached one of its limits. Caller holds mu.
 func (s *session) windowFull() bool {
-	return s.ledger.pending() >= s.b.o.WindowBatches || s.ledger.bytes+s.encoded.Load() >= s.b.o.WindowBytes
+	return s.tracker.pending() >= s.b.o.WindowBatches || s.tracker.bytes+s.encoded.Load() >= s.b.o.WindowBytes
 }
 
 // awaitRoom waits until the window has room for one batch more (I9).
@@ -60,7 +60,7 @@ const expansion = 4
 
 // charge reports the window's size to the budget and returns it. Caller holds mu.
 func (s *session) charge() int64 {
-	raw := s.ledger.bytes
+	raw := s.tracker.bytes
 	size := min(max(raw+s.encoded.Load(), expansion*raw), s.b.o.WindowBytes)
 	s.account.Set(size)
 	return size
@@ -78,10 +78,10 @@ func (s *session) withinBudget() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	size, limit := s.charge(), s.account.Limit(s.b.o.WindowBytes)
-	if s.b.transactional != nil && s.ledger.pending() <= s.unfinished {
+	if s.b.transactional != nil && s.tracker.pending() <= s.unfinished {
 		return true // nothing is committed before the rest of the transaction arrives
 	}
-	return size < limit || limit == s.b.o.WindowBytes || s.ledger.pending() == 0
+	return size < limit || limit == s.b.o.WindowBytes || s.tracker.pending() == 0
 }
 
 // batchBytes returns the size of the next batch. Even a window that the budget
@@ -103,7 +103,7 @@ func (s *session) yieldIf(full func() bool) {
 	s.b.transactional.YieldIf(func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		_, _, ready := s.ledger.ready()
+		_, _, ready := s.tracker.ready()
 		return s.unpublished.Load() == 0 && !ready && full()
 	})
 }
@@ -123,11 +123,11 @@ func (s *session) yieldToRing(ctx context.Context) {
 			continue
 		}
 		s.mu.Lock()
-		oldest := s.ledger.base
+		oldest := s.tracker.base
 		s.mu.Unlock()
 		if handed, stalled := s.b.o.Client.Stalled(); stalled {
 			// An acknowledgement since then has made room in the ring.
-			s.yieldIf(func() bool { return s.ledger.base == oldest && s.ledger.sealed() == handed })
+			s.yieldIf(func() bool { return s.tracker.base == oldest && s.tracker.sealed() == handed })
 		}
 	}
 }

@@ -98,7 +98,7 @@ func (p *accessProbes) forget() {
 
 // ask returns those of the tables that the server denies. It does so whether or not they exist.
 // After a failed probe, it asks again next time.
-func (p *accessProbes) ask(ctx context.Context, s *source.Session, grants string, tables []ddl.Name, probe func(ddl.Name) string) (denied []ddl.Name, err error) {
+func (p *accessProbes) ask(ctx context.Context, s *source.SQLSession, grants string, tables []ddl.Name, probe func(ddl.Name) string) (denied []ddl.Name, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	answers := map[ddl.Name]bool{}
@@ -125,7 +125,7 @@ func (p *accessProbes) ask(ctx context.Context, s *source.Session, grants string
 }
 
 // unreadableAncestors is [cascade.Graph.UnreadableAncestors] for a server that does not log cascades.
-func (defs *definitions) unreadableAncestors(ctx context.Context, s *source.Session, sv *source.Server, grants string) (map[ddl.Name]cascade.Denial, error) {
+func (defs *definitions) unreadableAncestors(ctx context.Context, s *source.SQLSession, sv *source.Server, grants string) (map[ddl.Name]cascade.Denial, error) {
 	if logged, err := logsCascades(ctx, s, sv); logged || err != nil || defs.opt.Drift == nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 // on *.*. It is for a destination that includes those tables by omission: the binlog has all their rows,
 // but an account with narrower grants was probably not meant to publish them. It retries like Start.
 func (c *Connector) RequireSelectOnAll(ctx context.Context, database string) error {
-	return c.withServer(ctx, event.Position{}, func(s *source.Session, sv *source.Server) error { return c.selectsAll(ctx, s, sv, database) })
+	return c.withServer(ctx, event.Position{}, func(s *source.SQLSession, sv *source.Server) error { return c.selectsAll(ctx, s, sv, database) })
 }
 
 // CheckSelectOnAll is [Connector.RequireSelectOnAll] with one attempt.
@@ -31,7 +31,7 @@ func (c *Connector) CheckSelectOnAll(ctx context.Context, database string) error
 	return c.selectsAll(ctx, s, sv, database)
 }
 
-func (c *Connector) selectsAll(ctx context.Context, s *source.Session, sv *source.Server, database string) error {
+func (c *Connector) selectsAll(ctx context.Context, s *source.SQLSession, sv *source.Server, database string) error {
 	user, problem := c.opt.Config.Source.User, "lacks SELECT on "+cmp.Or(database, "*")+".*"
 	privileges, err := s.Privileges(ctx, sv)
 	switch {
@@ -55,7 +55,7 @@ func (c *Connector) selectsAll(ctx context.Context, s *source.Session, sv *sourc
 }
 
 // suggestedPatterns includes the databases that the account sees, if they fit on a line.
-func (c *Connector) suggestedPatterns(ctx context.Context, s *source.Session, sv *source.Server) (patterns []string) {
+func (c *Connector) suggestedPatterns(ctx context.Context, s *source.SQLSession, sv *source.Server) (patterns []string) {
 	databases, _ := s.Databases(ctx) // a placeholder will do
 	for _, name := range databases {
 		if c.opt.tables(sv).MatchSchema(name) {

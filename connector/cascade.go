@@ -25,8 +25,8 @@ func (defs *definitions) cascades(ctx context.Context, look *schemaSource) func(
 }
 
 // warnAboutDenial returns cascade.Source.Denied.
-func (defs *definitions) warnAboutDenial(ctx context.Context) func(*source.Session, cascade.Denial) {
-	return func(s *source.Session, d cascade.Denial) {
+func (defs *definitions) warnAboutDenial(ctx context.Context) func(*source.SQLSession, cascade.Denial) {
+	return func(s *source.SQLSession, d cascade.Denial) {
 		defs.diag.LearnAccount(ctx, s)
 		message := "cannot read a parent table, so cascades through it go unnoticed"
 		if d.Readable {
@@ -45,7 +45,7 @@ func (defs *definitions) warnAboutLookup(table ddl.Name, err error) {
 
 // logsCascades reports whether the binlog has the rows of all cascades. That of a replica has
 // them only if its primary's does.
-func logsCascades(ctx context.Context, s *source.Session, sv *source.Server) (bool, error) {
+func logsCascades(ctx context.Context, s *source.SQLSession, sv *source.Server) (bool, error) {
 	if !catalog.LogsCascades(sv) {
 		return false, nil
 	}
@@ -67,10 +67,10 @@ func (c *Connector) UnloggedCascades(ctx context.Context) (*foreignkey.Graph, er
 	}
 	defer s.Close()
 	s.Timeout = source.CatalogTimeout
-	return c.defs.UnloggedCascades(ctx, s, sv, func(*source.Session, cascade.Denial) {})
+	return c.defs.UnloggedCascades(ctx, s, sv, func(*source.SQLSession, cascade.Denial) {})
 }
 
-func (defs *definitions) UnloggedCascades(ctx context.Context, s *source.Session, sv *source.Server, denied func(*source.Session, cascade.Denial)) (*foreignkey.Graph, error) {
+func (defs *definitions) UnloggedCascades(ctx context.Context, s *source.SQLSession, sv *source.Server, denied func(*source.SQLSession, cascade.Denial)) (*foreignkey.Graph, error) {
 	if logged, err := logsCascades(ctx, s, sv); logged || err != nil {
 		return foreignkey.NewGraph(nil), err
 	}

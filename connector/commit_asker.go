@@ -25,7 +25,7 @@ type commitAsker struct {
 	catalog *catalog.Catalog
 	timeout time.Duration // of a query
 	began   time.Time     // the server has been running since before then
-	trusted *source.Session
+	trusted *source.SQLSession
 }
 
 func newCommitAsker(cat *catalog.Catalog, readTimeout time.Duration) commitAsker {
@@ -34,7 +34,7 @@ func newCommitAsker(cat *catalog.Catalog, readTimeout time.Duration) commitAsker
 
 // query implements [commit.Query]. It notices a dead server about as soon as the stream would.
 func (a *commitAsker) query(ctx context.Context, sql string) (rows [][]string, err error) {
-	err = a.withSession(ctx, func(s *source.Session) (err error) {
+	err = a.withSession(ctx, func(s *source.SQLSession) (err error) {
 		s.Timeout = a.timeout
 		rows, err = s.Rows(ctx, sql)
 		return err
@@ -43,9 +43,9 @@ func (a *commitAsker) query(ctx context.Context, sql string) (rows [][]string, e
 }
 
 // withSession calls f with a session on the very server process that has sent the stream. An error must end the stream.
-func (a *commitAsker) withSession(ctx context.Context, f func(*source.Session) error) error {
+func (a *commitAsker) withSession(ctx context.Context, f func(*source.SQLSession) error) error {
 	var silence error
-	err := a.catalog.WithSession(func(s *source.Session) error {
+	err := a.catalog.WithSession(func(s *source.SQLSession) error {
 		defer func(usual time.Duration) { s.Timeout = usual }(s.Timeout)
 		s.Timeout = binlogLockTimeout
 		began := time.Now()
@@ -65,7 +65,7 @@ func (a *commitAsker) withSession(ctx context.Context, f func(*source.Session) e
 
 // trust rejects a new session if the server has restarted since the stream began. A crash can remove a
 // transaction that the reader has received, and its GTID or offset may then name another one (I15).
-func (a *commitAsker) trust(ctx context.Context, s *source.Session) error {
+func (a *commitAsker) trust(ctx context.Context, s *source.SQLSession) error {
 	if s == a.trusted {
 		return nil
 	}

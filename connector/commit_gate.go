@@ -134,7 +134,7 @@ func (g *commitGate) proveMariaDB(ctx context.Context, start event.Position) (vi
 
 // proveAnonymous waits for all transactions without a GTID that are logged now, and returns where they end.
 func (g *commitGate) proveAnonymous(ctx context.Context, start event.Position) (end event.Position, err error) {
-	err = g.asker.withSession(ctx, func(s *source.Session) (err error) {
+	err = g.asker.withSession(ctx, func(s *source.SQLSession) (err error) {
 		status := s.LoggedStatus
 		if s.Hung() {
 			status = s.BinlogStatus

@@ -94,7 +94,7 @@ func (w *commitWait) attend(ctx context.Context, asked time.Time) error {
 	}
 	complete := w.sv.GTIDs && r.last.GTIDs.ContainsSet(g.gtids)
 	if !g.byGTID(w.gtid) {
-		if err := g.asker.withSession(ctx, func(s *source.Session) (err error) {
+		if err := g.asker.withSession(ctx, func(s *source.SQLSession) (err error) {
 			complete, err = w.lookCloser(ctx, s)
 			return err
 		}); err != nil {
@@ -133,7 +133,7 @@ func (w *commitWait) announce(complete bool, asked time.Time) {
 //
 // Either commits hang, or MySQL counts a transaction that is not logged yet. For example, a backup
 // blocks a replica's applier, so the count stays at one. That hides only the last logged transaction.
-func (w *commitWait) lookCloser(ctx context.Context, s *source.Session) (complete bool, err error) {
+func (w *commitWait) lookCloser(ctx context.Context, s *source.SQLSession) (complete bool, err error) {
 	g, c := w.gate, w.gate.r.c
 	hang, err := s.Hang(ctx, w.sv)
 	w.hung = hang != nil

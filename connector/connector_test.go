@@ -156,7 +156,7 @@ func TestSilentServer(t *testing.T) {
 	}
 }
 
-// small is a schema.Keeper that takes nothing.
+// small is a schema.Store that takes nothing.
 type small struct{ asked int }
 
 func (*small) Load(context.Context) ([]byte, error) { return nil, nil }
@@ -209,7 +209,7 @@ func TestHistoryTooLargeWithPassedRows(t *testing.T) {
 	}
 }
 
-// noRoom is a schema.Keeper that is out of space.
+// noRoom is a schema.Store that is out of space.
 type noRoom struct{ small }
 
 func (*noRoom) Save(context.Context, []byte) error { return errors.New("no space left on device") }

@@ -114,7 +114,7 @@ func (c *Connector) TablesWithRows(ctx context.Context, tables []ddl.Name) (foun
 func selectAnyRow(n ddl.Name) string { return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 1" }
 
 // tableNames lists all tables that the account can see, as the schema history names them.
-func tableNames(ctx context.Context, s *source.Session, sv *source.Server) (names []ddl.Name, err error) {
+func tableNames(ctx context.Context, s *source.SQLSession, sv *source.Server) (names []ddl.Name, err error) {
 	all, err := s.TableNames(ctx)
 	if err != nil {
 		return nil, err

@@ -31,8 +31,8 @@ type definitions struct {
 func (defs *definitions) Catalog(ctx context.Context, addr string, sv *source.Server) *catalog.Catalog {
 	o := catalog.Options{
 		Server: sv, Address: addr, Captured: defs.opt.tables(sv), Logger: defs.log,
-		Dial: func(ctx context.Context) (*source.Session, error) { return defs.dialer.Same(ctx, addr, sv) },
-		End: func(ctx context.Context, s *source.Session) (event.Position, error) {
+		Dial: func(ctx context.Context) (*source.SQLSession, error) { return defs.dialer.Same(ctx, addr, sv) },
+		End: func(ctx context.Context, s *source.SQLSession) (event.Position, error) {
 			return defs.positions.On(s, sv).ExactEnd(ctx)
 		},
 		Narrowed: func(n ddl.Name) bool { return defs.narrows(sv.Table(n)) }, OnGenerated: defs.opt.History.ShowGenerated,

@@ -34,7 +34,7 @@ func (r *reader) wroteAsReplica(ctx context.Context, look *schemaSource) func(*e
 		doubtful := replica || statement || asked.IsZero() || r.c.watcher.SeesReplica()
 		if doubtful && time.Since(asked) >= roleInterval {
 			asked = time.Now()
-			err := look.cat.WithSession(func(s *source.Session) (err error) {
+			err := look.cat.WithSession(func(s *source.SQLSession) (err error) {
 				replica, err = r.c.positions.On(s, look.sv).IsReplica(ctx)
 				return err
 			})
@@ -62,7 +62,7 @@ func (c *Connector) noteFirstStart(ctx context.Context, start event.Position) (p
 	if start.ByFile || start.GTIDs.IsMariaDB() {
 		return start, nil
 	}
-	err = c.withServer(ctx, start, func(s *source.Session, sv *source.Server) error {
+	err = c.withServer(ctx, start, func(s *source.SQLSession, sv *source.Server) error {
 		pos = start
 		return c.positions.On(s, sv).NoteFirstStart(ctx, &pos)
 	})
@@ -99,7 +99,7 @@ func (c *Connector) reportUnread(ctx context.Context, saved, moved *event.Positi
 
 // reportErrant records drift if a new server has changed captured rows by itself before a cursor
 // with GTIDs. It returns only errors that a retry can end, because it must not stop a failover.
-func (c *Connector) reportErrant(ctx context.Context, s *source.Session, sv *source.Server, cursor *event.Cursor) error {
+func (c *Connector) reportErrant(ctx context.Context, s *source.SQLSession, sv *source.Server, cursor *event.Cursor) error {
 	pos := &cursor.Position
 	if c.opt.Drift == nil || pos.GTIDs.IsEmpty() || pos.ServerUUID == "" || sv.WasNamed(pos.ServerUUID) {
 		return nil

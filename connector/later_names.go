@@ -65,7 +65,7 @@ func (c *Connector) saveLineage(ctx context.Context) error {
 
 func (n *schemaSource) scanForRenames(v *schema.View) error {
 	var end event.Position
-	err := n.cat.WithSession(func(s *source.Session) (err error) {
+	err := n.cat.WithSession(func(s *source.SQLSession) (err error) {
 		end, err = n.r.c.positions.On(s, n.sv).End(n.ctx)
 		return err
 	})

@@ -20,7 +20,7 @@ const lookbackBytes = 1 << 30
 func (n *schemaSource) lookback(seen, until event.Position, feed func(*binlog.Raw) (bool, error)) error {
 	c := n.r.c
 	var files []source.BinlogFile
-	err := n.cat.WithSession(func(s *source.Session) (err error) {
+	err := n.cat.WithSession(func(s *source.SQLSession) (err error) {
 		files, err = s.Binlogs(n.ctx)
 		return err
 	})

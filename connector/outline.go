@@ -30,7 +30,7 @@ func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func
 // listGenerated gives the schema history the generated columns of the captured databases.
 func (n *schemaSource) listGenerated() error {
 	c := n.r.c
-	err := n.cat.WithSession(func(s *source.Session) error {
+	err := n.cat.WithSession(func(s *source.SQLSession) error {
 		return c.outlines(n.ctx, s, n.sv, nil, func(*event.Table, ddl.Generated) {})
 	})
 	if err != nil {
@@ -70,7 +70,7 @@ func (c *Connector) UnloggedColumns(ctx context.Context, tables []TableName) (ma
 // outlineVisitor gets a table, and its generated columns.
 type outlineVisitor func(t *event.Table, computed ddl.Generated)
 
-func (c *Connector) outlines(ctx context.Context, s *source.Session, sv *source.Server, tables []TableName, visit outlineVisitor) error {
+func (c *Connector) outlines(ctx context.Context, s *source.SQLSession, sv *source.Server, tables []TableName, visit outlineVisitor) error {
 	s.Timeout = source.CatalogTimeout
 	if err := c.opt.History.Load(ctx); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (c *Connector) outlines(ctx context.Context, s *source.Session, sv *source.
 }
 
 // readOutlines reads one table, or a database if the name has no table.
-func (defs *definitions) readOutlines(ctx context.Context, s *source.Session, sv *source.Server, n ddl.Name, visit outlineVisitor) error {
+func (defs *definitions) readOutlines(ctx context.Context, s *source.SQLSession, sv *source.Server, n ddl.Name, visit outlineVisitor) error {
 	where := " WHERE TABLE_SCHEMA=" + source.Literal(n.Schema)
 	if n.Table != "" {
 		where += " AND TABLE_NAME=" + source.Literal(n.Table)

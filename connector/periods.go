@@ -16,7 +16,7 @@ func (c *Connector) DeclaredPeriods(ctx context.Context) (tables []TableName, er
 	if err := c.opt.History.Load(ctx); err != nil {
 		return nil, err
 	}
-	err = c.withServer(ctx, event.Position{}, func(s *source.Session, sv *source.Server) error {
+	err = c.withServer(ctx, event.Position{}, func(s *source.SQLSession, sv *source.Server) error {
 		tables = nil
 		if !sv.MariaDB || sv.Dialect().Version < 100300 {
 			return nil
@@ -34,7 +34,7 @@ func (c *Connector) DeclaredPeriods(ctx context.Context) (tables []TableName, er
 	return tables, err
 }
 
-func (c *Connector) listDeclaredPeriods(ctx context.Context, s *source.Session, sv *source.Server) (names []ddl.Name, err error) {
+func (c *Connector) listDeclaredPeriods(ctx context.Context, s *source.SQLSession, sv *source.Server) (names []ddl.Name, err error) {
 	const otherNames = " AND DATA_TYPE='timestamp' AND (GENERATION_EXPRESSION='ROW START' AND BINARY COLUMN_NAME<>'row_start'" +
 		" OR GENERATION_EXPRESSION='ROW END' AND BINARY COLUMN_NAME<>'row_end')"
 	databases, err := s.CapturedDatabases(ctx, sv, c.opt.tables(sv))

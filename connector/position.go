@@ -53,7 +53,7 @@ func (c *Connector) Keeps(ctx context.Context, pos event.Position) (held bool, e
 func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
 	wait := c.servers.Patience(false)
 	pos := event.Position{GTIDs: set}
-	return c.withServer(ctx, pos, func(s *source.Session, sv *source.Server) error {
+	return c.withServer(ctx, pos, func(s *source.SQLSession, sv *source.Server) error {
 		if set.IsMariaDB() != sv.MariaDB {
 			return c.diag.Gone(event.ErrNoPosition, "the position "+set.String()+" is for a different server flavor", "correct source.address", nil)
 		}
@@ -66,7 +66,7 @@ func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
 // while a server may yet provide it, and returns a *[StopError] once it is lost.
 func (c *Connector) FindPosition(ctx context.Context, pos event.Position) error {
 	wait := c.servers.Patience(false)
-	return c.withServer(ctx, pos, func(s *source.Session, sv *source.Server) error {
+	return c.withServer(ctx, pos, func(s *source.SQLSession, sv *source.Server) error {
 		return wait.Judge(ctx, s, sv, &pos, c.positions.On(s, sv).CanResume(ctx, pos))
 	})
 }
@@ -79,7 +79,7 @@ func (c *Connector) FindPosition(ctx context.Context, pos event.Position) error 
 func (c *Connector) Translate(ctx context.Context, cursor event.Cursor) (pos event.Position, err error) {
 	wait := c.servers.Patience(false)
 	position.DropStaleFingerprint(&cursor.Position)
-	err = c.withServer(ctx, cursor.Position, func(s *source.Session, sv *source.Server) (err error) {
+	err = c.withServer(ctx, cursor.Position, func(s *source.SQLSession, sv *source.Server) (err error) {
 		binlog := c.positions.On(s, sv)
 		if pos = cursor.Position; !pos.GTIDs.IsEmpty() {
 			err = c.moveGTIDs(ctx, binlog, &pos)
@@ -137,17 +137,17 @@ func (c *Connector) Unchanged(ctx context.Context, from, to event.Position, matc
 	return c.positions.On(s, sv).Unchanged(ctx, from, to, match)
 }
 
-// Mark identifies a binlog event that another program, such as Canal, recorded
+// ForeignPosition identifies a binlog event that another program, such as Canal, recorded
 // as its position.
-type Mark = position.Mark
+type ForeignPosition = position.ForeignPosition
 
 // Locate returns the transaction boundary from which to resume at m: the end of
 // m if it is a commit, otherwise the start of its transaction. It retries like
 // Start, and returns a *[StopError] if the binlog has no such event.
-func (c *Connector) Locate(ctx context.Context, m Mark) (pos event.Position, err error) {
+func (c *Connector) Locate(ctx context.Context, m ForeignPosition) (pos event.Position, err error) {
 	slot := c.dumps.Slots.Take()
 	defer c.dumps.Slots.Release(slot)
-	err = c.withServer(ctx, event.Position{}, func(s *source.Session, sv *source.Server) (err error) {
+	err = c.withServer(ctx, event.Position{}, func(s *source.SQLSession, sv *source.Server) (err error) {
 		pos, err = c.positions.On(s, sv).Resolver(c.dumps.Identity(slot)).Locate(ctx, m)
 		return err
 	})

@@ -110,7 +110,7 @@ func TestGTIDsSwitchedOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range marksOf(t, con, from.Position, end) {
+	for _, m := range foreignPositionsOf(t, con, from.Position, end) {
 		if at, err := con.Locate(t.Context(), m); err != nil || !at.ByFile {
 			t.Errorf("located %+v: %+v, %v", m, at, err)
 		}

@@ -52,7 +52,7 @@ func (c *Connector) withRetries(ctx context.Context, f func() error) error {
 
 // withServer is withRetries with a new session for each attempt, on the server
 // that suits pos.
-func (c *Connector) withServer(ctx context.Context, pos event.Position, f func(*source.Session, *source.Server) error) error {
+func (c *Connector) withServer(ctx context.Context, pos event.Position, f func(*source.SQLSession, *source.Server) error) error {
 	return c.withRetries(ctx, func() error {
 		s, sv, err := c.servers.ConnectFor(ctx, pos)
 		if err != nil {

@@ -41,7 +41,7 @@ func (w *restoreWatch) check(ctx context.Context) error {
 	if !w.watches() {
 		return nil
 	}
-	return w.catalog.WithSession(func(s *source.Session) error {
+	return w.catalog.WithSession(func(s *source.SQLSession) error {
 		file, offset, _, err := s.BinlogStatus(ctx, w.sv)
 		if err != nil && !source.Denied(err) {
 			return err
@@ -67,7 +67,7 @@ func (w *restoreWatch) rotated(ctx context.Context, raw *binlog.Raw) error {
 	abrupt := w.inFile && raw.Flags&binlog.FlagArtificial != 0
 	w.inFile = raw.Flags&binlog.FlagArtificial != 0
 	if !w.inFile && w.r.last.GTIDs.IsMariaDB() { // the deletion of a domain rotates the binlog
-		return w.catalog.WithSession(func(s *source.Session) error {
+		return w.catalog.WithSession(func(s *source.SQLSession) error {
 			return w.r.c.positions.On(s, w.sv).NoteDeletedDomains(ctx, &w.r.last)
 		})
 	}
@@ -87,7 +87,7 @@ func (w *restoreWatch) checkReset(ctx context.Context) error {
 	pos := w.r.last
 	position.DropStaleFingerprint(&pos)
 	var differs bool
-	err := w.catalog.WithSession(func(s *source.Session) error {
+	err := w.catalog.WithSession(func(s *source.SQLSession) error {
 		_, err := w.r.c.positions.On(s, w.sv).CheckReset(ctx, &pos)
 		if differs = errors.Is(err, event.ErrNoPosition); differs {
 			return nil

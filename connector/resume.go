@@ -13,7 +13,7 @@ import (
 
 // checkServer verifies that the position is valid on this server, and that the server will send
 // all that follows it. Every connection of every reader passes here.
-func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.Server) (err error) {
+func (r *reader) checkServer(ctx context.Context, s *source.SQLSession, sv *source.Server) (err error) {
 	binlog := r.c.positions.On(s, sv)
 	// The next server may be the first one again, whose fingerprint only the original position has.
 	if r.unforgiven != nil && r.unforgiven.Ordinal == r.ordinal {
@@ -69,7 +69,7 @@ type lossPoint struct {
 }
 
 // decideOnGTIDs decides whether GTIDs can be used after a position that has none.
-func (r *reader) decideOnGTIDs(ctx context.Context, s *source.Session, sv *source.Server) error {
+func (r *reader) decideOnGTIDs(ctx context.Context, s *source.SQLSession, sv *source.Server) error {
 	c, pos := r.c, &r.last
 	// I5: a stream that began with GTIDs is numbered alike in every gtid_mode.
 	if began := pos.BeforeFirstGTID() && pos.Fingerprint.Last.IsZero(); pos.Suspended != nil || began && !sv.GTIDs {

@@ -118,7 +118,7 @@ func (n *schemaSource) definitionsIn(scope func(string) bool) (map[ddl.Name]*ddl
 
 // listTables implements schema.Opening.Names.
 func (n *schemaSource) listTables() (names []ddl.Name, err error) {
-	err = n.cat.WithSession(func(s *source.Session) error {
+	err = n.cat.WithSession(func(s *source.SQLSession) error {
 		names, err = tableNames(n.ctx, s, n.sv)
 		return err
 	})
@@ -132,7 +132,7 @@ func (n *schemaSource) listDatabases() (databases, visible []string, at event.Po
 
 // executed implements schema.Opening.Executed.
 func (n *schemaSource) executed() (has event.GTIDSet, err error) {
-	err = n.cat.WithSession(func(s *source.Session) (err error) {
+	err = n.cat.WithSession(func(s *source.SQLSession) (err error) {
 		has, _, err = s.ExecutedGTIDs(n.ctx, n.sv, event.GTIDSet{})
 		return err
 	})
@@ -141,7 +141,7 @@ func (n *schemaSource) executed() (has event.GTIDSet, err error) {
 
 // holds reports whether the source's binlog still contains a position of the history.
 func (n *schemaSource) holds(p event.Position) (held bool, err error) {
-	err = n.cat.WithSession(func(s *source.Session) (err error) {
+	err = n.cat.WithSession(func(s *source.SQLSession) (err error) {
 		held, err = n.r.c.positions.On(s, n.sv).Holds(n.ctx, &p)
 		return err
 	})

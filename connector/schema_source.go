@@ -110,7 +110,7 @@ func (n *schemaSource) request(from, to event.Position) (event.Position, error) 
 }
 
 // checkReaches fails if a scan would wait for a position that the binlog does not have.
-func (n *schemaSource) checkReaches(s *source.Session, to event.Position) error {
+func (n *schemaSource) checkReaches(s *source.SQLSession, to event.Position) error {
 	end, err := n.r.c.positions.On(s, n.sv).End(n.ctx)
 	if err != nil {
 		return err

@@ -565,8 +565,8 @@ func TestSnapshotWithConditionWhileRowsCome(t *testing.T) {
 				s.Exec(fmt.Sprintf("INSERT INTO a VALUES (%d)", id))
 			}
 			other := s.Connect(x.db)
-			var data tableread.Session
-			x.k.Connect = func(ctx context.Context, uuid string) (_ tableread.Session, err error) {
+			var data tableread.SQLSession
+			x.k.Connect = func(ctx context.Context, uuid string) (_ tableread.SQLSession, err error) {
 				data, err = x.c.connectTo(ctx, uuid)
 				return data, err
 			}

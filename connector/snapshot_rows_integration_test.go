@@ -43,7 +43,7 @@ type rowSuite struct {
 	t      *testing.T
 	db     string
 	c      *Connector
-	s      *source.Session
+	s      *source.SQLSession
 	sv     *source.Server
 	cat    *catalog.Catalog
 	opt    schema.Options

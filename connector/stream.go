@@ -71,7 +71,7 @@ func (r *reader) loadSnapshots(ctx context.Context) error {
 
 // verifySource checks the position, the replica identity and, for the primary
 // reader, that the source logs the captured tables.
-func (r *reader) verifySource(ctx context.Context, s *source.Session, sv *source.Server) error {
+func (r *reader) verifySource(ctx context.Context, s *source.SQLSession, sv *source.Server) error {
 	c := r.c
 	if err := c.diag.CheckCommitEvidence(sv); err != nil {
 		return err
@@ -125,7 +125,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 }
 
 // readStream requests the binlog on s and feeds it to m until an error occurs.
-func (r *reader) readStream(ctx context.Context, s *source.Session, look *schemaSource, m *binlog.Machine) (err error) {
+func (r *reader) readStream(ctx context.Context, s *source.SQLSession, look *schemaSource, m *binlog.Machine) (err error) {
 	c, sv := r.c, look.sv
 	end := event.Position{ServerUUID: sv.UUID}
 	takesSnapshots := r.main && c.snapshots != nil

@@ -20,10 +20,10 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// tableSession implements tableread.Session.
+// tableSession implements tableread.SQLSession.
 type tableSession struct {
 	c        *Connector
-	s        *source.Session
+	s        *source.SQLSession
 	sv       *source.Server
 	charsets map[uint32]string // loaded on first use
 }
@@ -34,12 +34,12 @@ func (c *Connector) tableReader() *tableread.Reader {
 	return &tableread.Reader{
 		Destination: c.opt.Config.Name, Captured: c.opt.Tables, MaxRow: int(c.opt.Config.Source.MaxEvent), Settle: tableread.DefaultSettle, Connect: c.connectTo,
 		Budget: cmp.Or(c.opt.Selector.shared, new(budget.Budget)),
-		Adopt:  func(s tableread.Session) { s.(*tableSession).c = c },
+		Adopt:  func(s tableread.SQLSession) { s.(*tableSession).c = c },
 	}
 }
 
 // connectTo finds the server with the given UUID, or the source for "".
-func (c *Connector) connectTo(ctx context.Context, uuid string) (tableread.Session, error) {
+func (c *Connector) connectTo(ctx context.Context, uuid string) (tableread.SQLSession, error) {
 	if uuid == "" {
 		s, sv, err := c.servers.Connect(ctx)
 		if err != nil {
@@ -62,7 +62,7 @@ func (c *Connector) connectTo(ctx context.Context, uuid string) (tableread.Sessi
 	return nil, errcode.Quote(errors.Join(errs...))
 }
 
-func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tableread.Session, error) {
+func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tableread.SQLSession, error) {
 	s, sv, err := c.dialer.Until(ctx, addr, func(sv *source.Server) bool { return sv.UUID == uuid })
 	if err != nil {
 		return nil, err

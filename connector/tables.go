@@ -36,7 +36,7 @@ func (c *Connector) Tables(ctx context.Context, most int) ([]TableName, error) {
 
 // Tables is like [Connector.Tables] for the server that rows are read from. It reuses their connection.
 func (t *TableReader) Tables(ctx context.Context, most int) (names []TableName, err error) {
-	err = t.r.Inspect(ctx, func(session tableread.Session) error {
+	err = t.r.Inspect(ctx, func(session tableread.SQLSession) error {
 		on := session.(*tableSession)
 		all, err := on.c.capturedOn(ctx, on.s, on.sv)
 		if err == nil {
@@ -122,7 +122,7 @@ func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *s
 	return all, sv, err
 }
 
-func (c *Connector) capturedOn(ctx context.Context, s *source.Session, sv *source.Server) (iter.Seq2[string, string], error) {
+func (c *Connector) capturedOn(ctx context.Context, s *source.SQLSession, sv *source.Server) (iter.Seq2[string, string], error) {
 	timeout := s.Timeout
 	s.Timeout = source.CatalogTimeout
 	all, err := s.TableNames(ctx)

@@ -65,7 +65,7 @@ func (e *Engine) Consume(ctx context.Context, name string, handle func(context.C
 	return c.run(ctx)
 }
 
-// consumer is one call of Consume. A feed for each destination fetches and acknowledges
+// consumer is one call of Consume. A fetcher for each destination fetches and acknowledges
 // batches on a goroutine of its own.
 type consumer struct {
 	engine     *Engine
@@ -85,26 +85,26 @@ type delivery struct {
 }
 
 func (c *consumer) run(ctx context.Context) (err error) {
-	feeding, stop := context.WithCancel(ctx)
-	var feeds sync.WaitGroup
+	fetching, stop := context.WithCancel(ctx)
+	var fetchers sync.WaitGroup
 	var first sync.Once
-	var feedErr error
+	var fetchErr error
 	defer func() {
 		stop()
-		feeds.Wait()
-		err = cmp.Or(err, feedErr)
+		fetchers.Wait()
+		err = cmp.Or(err, fetchErr)
 	}()
 	reloads := time.NewTicker(time.Second) // a reload can add destinations
 	defer reloads.Stop()
-	for fed := map[*supervisor]bool{}; err == nil && feeding.Err() == nil; {
+	for hasFetcher := map[*supervisor]bool{}; err == nil && fetching.Err() == nil; {
 		for _, s := range c.engine.supervisors() {
-			if fed[s] {
+			if hasFetcher[s] {
 				continue
 			}
-			fed[s] = true
-			feeds.Go(func() {
-				if err := newFeed(c, s).run(feeding); err != nil {
-					first.Do(func() { feedErr = err })
+			hasFetcher[s] = true
+			fetchers.Go(func() {
+				if err := newFetcher(c, s).run(fetching); err != nil {
+					first.Do(func() { fetchErr = err })
 					stop()
 				}
 			})
@@ -113,7 +113,7 @@ func (c *consumer) run(ctx context.Context) (err error) {
 		case d := <-c.deliveries:
 			err = c.deliver(ctx, d)
 		case <-reloads.C:
-		case <-feeding.Done():
+		case <-fetching.Done():
 		}
 	}
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {

@@ -112,7 +112,7 @@ func (f *failover) standBy() {
 	sinks, _ := s.selectSinks("")
 	s.failures.release(sinks...)
 	f.reset()
-	if !recovery.ConcernsNode(s.err) || isOutdated(s.err) { // the gate handles outdated settings
+	if !recovery.ConcernsNode(s.err) || isOutdated(s.err) { // the settings check handles outdated settings
 		return
 	}
 	f.roster.SetLastResort(s.name, true)

@@ -79,7 +79,7 @@ func (p *pipeline) recordOnceWorking() {
 		s := p.settings.Load()
 		return p.engine.recordSettings(p.soft, s, s.stamps())
 	}
-	backoff := retry.Backoff{Min: 20 * time.Millisecond, Max: gateInterval}
+	backoff := retry.Backoff{Min: 20 * time.Millisecond, Max: settingsCheckInterval}
 	for backoff.Wait(p.soft) == nil {
 		reads := slices.ContainsFunc(p.sinks(), func(r *sinkRunner) bool { return !r.suspended() })
 		connected := !reads || p.source.Status().Connected
@@ -97,7 +97,7 @@ func (e *Engine) recordRemoval(last *settings) error {
 	lease, err := e.store.TryAcquire(ctx, last.Name)
 	for began := time.Now(); errors.As(err, new(*meta.OwnedError)); {
 		// An owner that has not reloaded keeps its lease.
-		if time.Since(began) > saveTimeout || retry.Sleep(ctx, gateInterval) != nil {
+		if time.Since(began) > saveTimeout || retry.Sleep(ctx, settingsCheckInterval) != nil {
 			return nil
 		}
 		lease, err = e.store.TryAcquire(ctx, last.Name)

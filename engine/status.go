@@ -55,7 +55,7 @@ func (s *supervisor) status() admin.Destination {
 	switch {
 	case now.phase == standby:
 		out.State, out.Error = admin.Standby, statusText(storeErr)
-		out.Warning, _ = s.gate.warning.Load().(string)
+		out.Warning, _ = s.settingsCheck.warning.Load().(string)
 		out.Retention = nil
 		out.RuleWarnings = nil
 		out.InheritedRules = nil

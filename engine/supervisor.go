@@ -63,11 +63,11 @@ type supervisor struct {
 	startSaved   atomic.Bool  // see watchStart
 	resolved     atomic.Bool  // a choice has removed the cause of err, so the next start does not show it
 
-	lease      meta.Lease // nil unless held
-	leaseScope scope
-	watcher    sync.WaitGroup
-	failover   failover
-	gate       gate
+	lease         meta.Lease // nil unless held
+	leaseScope    scope
+	watcher       sync.WaitGroup
+	failover      failover
+	settingsCheck settingsCheck
 
 	mu sync.Mutex
 	observation
@@ -91,7 +91,7 @@ func newSupervisor(e *Engine, cfg *settings) *supervisor {
 		onLargeEvent: e.limiter.Track(1), failures: newFailures(), edits: make(chan *edit, 1),
 	}
 	s.failover = newFailover(s)
-	s.gate.s = s
+	s.settingsCheck.s = s
 	s.monitor.Log = s.log
 	s.settings.Store(cfg)
 	return s
@@ -353,7 +353,7 @@ func (s *supervisor) acquire() error {
 	if s.engine.opts.Once {
 		acquire = s.engine.store.TryAcquire
 	} else if s.engine.member.clustered {
-		acquire = s.gate.acquire
+		acquire = s.settingsCheck.acquire
 	}
 	lease, err := acquire(s.scope.soft, s.name)
 	if err != nil {
@@ -371,7 +371,7 @@ func (s *supervisor) adopt(lease meta.Lease) error {
 	s.watcher.Go(func() { leaseScope.watchLease(lease) })
 	if s.engine.member.clustered {
 		s.attempt(s.settings.Load())
-		if err := s.gate.admit(leaseScope.soft); err != nil {
+		if err := s.settingsCheck.admit(leaseScope.soft); err != nil {
 			return err
 		}
 	}

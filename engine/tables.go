@@ -28,7 +28,7 @@ const (
 	// the load on a source with frequent DDL.
 	catalogRest       = 10
 	catalogRetryDelay = 15 * time.Second
-	catalogPatience   = 5 * time.Second // of a sink that waits for a listing
+	listingTimeout    = 5 * time.Second // of a sink that waits for a listing
 )
 
 // tables is admin.Options.Tables.
@@ -191,7 +191,7 @@ func (routes tableRoutes) addSink(ctx context.Context, cfg *settings, sink *conf
 
 // tablesOf is factory.SinkEnv.TablesOf.
 func (r *sinkRunner) tablesOf(ctx context.Context, topic string) (tables []connector.TableName) {
-	ctx, cancel := context.WithTimeout(ctx, catalogPatience)
+	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	routes, err := r.pipeline.catalog.get(ctx, r.pipeline)
 	if err != nil {

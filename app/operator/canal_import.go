@@ -205,5 +205,5 @@ func locate(ctx context.Context, src *connector.Connector, c *canalzk.CursorData
 			c.File, c.Offset, c.ServerID, c.Timestamp.UnixMilli()).
 			WithFix("if you know the position, pass its file and offset to the --at flag of binlogmq cursor set")
 	}
-	return src.Locate(ctx, connector.Mark{File: c.File, Offset: uint64(c.Offset), Time: uint32(seconds), ServerID: uint32(c.ServerID)})
+	return src.Locate(ctx, connector.ForeignPosition{File: c.File, Offset: uint64(c.Offset), Time: uint32(seconds), ServerID: uint32(c.ServerID)})
 }

@@ -3,7 +3,7 @@
 // the preview, verify and check commands only look at them.
 //
 //   - An [Encoder] holds one sink's compiled output settings.
-//   - A [Session] plans events. It applies the rules to each table once, and
+//   - An [Encoding] plans events. It applies the rules to each table once, and
 //     resolves its topic through [Topics].
 //   - A [Writer] turns planned events into messages, which it stores in a [Slab].
 //   - A [Previewer] combines the three for rows that are not published.

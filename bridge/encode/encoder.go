@@ -36,7 +36,7 @@ func (e *Encoder) Rules() transform.Rules { return e.o.Rules }
 // DDLTopic returns the topic of DDL statements, or "" if they are not published.
 func (e *Encoder) DDLTopic() string { return e.c.ddlTopic }
 
-// Counts has the totals of all sessions, including replays.
+// Counts has the totals of all encodings, including replays.
 type Counts struct {
 	Hidden int64 // DDL statements left out because they carry secrets
 

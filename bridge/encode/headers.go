@@ -147,7 +147,7 @@ func (x *Writer) headerValue(h header, o *outgoing) []byte {
 		}
 		return x.commit
 	}
-	return x.session.epoch
+	return x.encoding.epoch
 }
 
 // statementTables returns the value of headername.Tables.
@@ -156,7 +156,7 @@ func (x *Writer) statementTables(e *event.Event) []byte {
 		return x.tables
 	}
 	x.about = e
-	if limit := x.session.ddlTo.Load().limit; limit > 0 {
+	if limit := x.encoding.ddlTo.Load().limit; limit > 0 {
 		// Every piece of a split message repeats this header.
 		x.tables = x.adopt(codec.AppendTablesWithin(x.s.buf, e.Stmt, limit/4))
 	} else {
@@ -181,7 +181,7 @@ func (x *Writer) transaction(t *event.Txn) {
 		x.gtidHeader, buf = headername.Snapshot, t.Snapshot.Append(buf)
 	case !t.GTID.IsZero():
 		x.gtidHeader, buf = headername.GTID, t.GTID.Append(buf)
-	case t.Evidence.OriginalTime && x.session.origins:
+	case t.Evidence.OriginalTime && x.encoding.origins:
 		x.gtidHeader, buf = headername.Origin, inttext.AppendInt(append(inttext.AppendUint(buf, uint64(t.ServerID)), ':'), t.Time)
 	}
 	x.txn, x.gtid = t, x.adopt(buf)

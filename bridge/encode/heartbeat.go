@@ -21,7 +21,7 @@ type HeartbeatWriter struct {
 }
 
 // NewHeartbeatWriter returns a writer for Options.Heartbeat, which must be set.
-func (s *Session) NewHeartbeatWriter() *HeartbeatWriter {
+func (s *Encoding) NewHeartbeatWriter() *HeartbeatWriter {
 	return &HeartbeatWriter{s.planner, newConnectFormat(s.encoder.o.Heartbeat.Schemas, heartbeatKeySchema, heartbeatValueSchema)}
 }
 

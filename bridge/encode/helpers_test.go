@@ -323,13 +323,13 @@ func testEncoder(t testing.TB, change func(*Options)) *Encoder {
 	return e
 }
 
-func testSession(t testing.TB, e *Encoder) *Session {
-	return built(e.NewSession(t.Context(), &previewTopics{e.o.Sink, map[string][]string{}, &keyform.Set{}, nil}, Start{Epoch: 4, Offset: 1000}))
+func testEncoding(t testing.TB, e *Encoder) *Encoding {
+	return built(e.NewEncoding(t.Context(), &previewTopics{e.o.Sink, map[string][]string{}, &keyform.Set{}, nil}, Start{Epoch: 4, Offset: 1000}))
 }
 
-// encodeAll plans and writes events in one session, and returns the messages.
+// encodeAll plans and writes events in one encoding, and returns the messages.
 func encodeAll(t *testing.T, e *Encoder, events []*event.Event) (out []*record, err error) {
-	s := testSession(t, e)
+	s := testEncoding(t, e)
 	var parts []Part
 	for _, e := range events {
 		part, needed, err := s.Plan(t.Context(), e, math.MaxInt64)

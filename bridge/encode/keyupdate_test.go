@@ -50,7 +50,7 @@ func TestOldKeyOfAnUpdateGetsATombstone(t *testing.T) {
 	}
 }
 
-// reports collects the drift of a session.
+// reports collects the drift of an encoding.
 type reports []event.Drift
 
 func (*reports) Has(int64, int) bool    { return false }
@@ -82,7 +82,7 @@ func TestPartialRowsAreReported(t *testing.T) {
 			o.AllowPartialRows = c.merges
 		})
 		var got reports
-		s := built(encoder.NewSession(t.Context(), &previewTopics{sink: encoder.o.Sink, forms: new(keyform.Set)}, Start{Epoch: 1, Omissions: &got}))
+		s := built(encoder.NewEncoding(t.Context(), &previewTopics{sink: encoder.o.Sink, forms: new(keyform.Set)}, Start{Epoch: 1, Omissions: &got}))
 		part, _, err := s.Plan(t.Context(), e, math.MaxInt64)
 		if err == nil {
 			_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{new(Slab), func(*sink.Message) {}})

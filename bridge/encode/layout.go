@@ -36,7 +36,7 @@ func (l *Layout) Published(source string) *event.Column {
 
 // Layout applies the rules to a table.
 func (v *Previewer) Layout(ctx context.Context, t *event.Table) (Layout, error) {
-	p, err := v.session().planner.of(ctx, t)
+	p, err := v.encoding().planner.of(ctx, t)
 	if err != nil {
 		return Layout{}, err
 	}
@@ -80,8 +80,8 @@ func (l MessageLayout) KeysMove() bool {
 
 // MessageLayout applies the rules to a table.
 func (v *Previewer) MessageLayout(ctx context.Context, t *event.Table) (MessageLayout, error) {
-	session := v.session()
-	p, err := session.planner.of(ctx, t)
+	encoding := v.encoding()
+	p, err := encoding.planner.of(ctx, t)
 	if err != nil {
 		return MessageLayout{}, err
 	}
@@ -93,8 +93,8 @@ func (v *Previewer) MessageLayout(ctx context.Context, t *event.Table) (MessageL
 	if p.partitioner != nil {
 		l.PartitionColumns = p.partitioner.Columns()
 	}
-	name, _ := session.planner.formNames(p)
-	current, _ := session.planner.currentForms(p)
-	l.KeyChanged = slices.ContainsFunc(v.KeyForms.Get(name), func(f keyform.Form) bool { return session.planner.keyBytesChange(p, f, current) })
+	name, _ := encoding.planner.formNames(p)
+	current, _ := encoding.planner.currentForms(p)
+	l.KeyChanged = slices.ContainsFunc(v.KeyForms.Get(name), func(f keyform.Form) bool { return encoding.planner.keyBytesChange(p, f, current) })
 	return l, nil
 }

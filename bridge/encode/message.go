@@ -72,7 +72,7 @@ func (x *Writer) put(o *outgoing, to *target, value []byte, sub uint16, extra si
 		part = partition(x.partitionKey(o.to, o.key), to.partitions)
 	}
 	ordinal, row := o.position()
-	seq := ordinal + x.session.offset
+	seq := ordinal + x.encoding.offset
 	s := x.s
 	start := len(s.hdrs)
 	x.headers(o, seq, row, sub)
@@ -117,7 +117,7 @@ func (x *Writer) keep(o *outgoing, to *target) {
 		x.take()
 	} else if to.published != nil && to.published.Skip(x.last(), o.e.Txn, o.rowNumber()) {
 		x.take()
-	} else if x.session.withholding != nil && x.session.counts.withholds(x.last(), o.rejectedBy) {
+	} else if x.encoding.withholding != nil && x.encoding.counts.withholds(x.last(), o.rejectedBy) {
 		x.take()
 	}
 }

@@ -13,7 +13,7 @@ import (
 // them, so one that cannot be published is omitted and reported as drift.
 //
 // Only the broker knows what fits after compression. So the row is sent, and the next
-// session omits it if the broker has rejected it. Each omission is saved before a later
+// encoding omits it if the broker has rejected it. Each omission is saved before a later
 // message is sent, and a replay repeats it whatever the limits are by then (I5).
 
 // Omissions remembers the omitted messages of snapshot rows. It is safe for concurrent use.
@@ -37,7 +37,7 @@ type snapshotRows struct {
 }
 
 // planOmissions returns nil if no row of the event can be omitted.
-func (s *Session) planOmissions(e *event.Event) *snapshotRows {
+func (s *Encoding) planOmissions(e *event.Event) *snapshotRows {
 	snapshot := e.Snapshot()
 	if snapshot == nil || s.omissions == nil {
 		return nil
@@ -65,8 +65,8 @@ func (x *Writer) optional() bool { return x.snapshot != nil && x.snapshot.option
 
 // snapshotChange is like change, but omits an optional row that would stop the sink.
 func (x *Writer) snapshotChange(r *event.Row, p *plan) error {
-	sequence := r.Ordinal + x.session.offset
-	omitted := x.session.omissions.Has(sequence, wholeRow)
+	sequence := r.Ordinal + x.encoding.offset
+	omitted := x.encoding.omissions.Has(sequence, wholeRow)
 	n, payload := len(x.s.Messages), x.s.Payload
 	err := x.change(r, p)
 	cause, detail := x.driftFor(err, r, p)
@@ -77,7 +77,7 @@ func (x *Writer) snapshotChange(r *event.Row, p *plan) error {
 		cause, detail = event.DriftSkipped, "a row could not be published before a restart"
 	}
 	x.s.Messages, x.s.Payload = x.s.Messages[:n], payload
-	x.session.omissions.Add(sequence, wholeRow)
+	x.encoding.omissions.Add(sequence, wholeRow)
 	x.reportOmission(r.Event, p, cause, detail)
 	return nil
 }
@@ -89,7 +89,7 @@ func (x *Writer) driftFor(err error, r *event.Row, p *plan) (cause event.DriftCa
 	if !ok || stop.general || !x.optional() {
 		return "", ""
 	}
-	if p.replay.mayFail() || x.session.encoder.StopsForNewStubs(err) {
+	if p.replay.mayFail() || x.encoding.encoder.StopsForNewStubs(err) {
 		return "", "" // an earlier run may have sent the row
 	}
 	if size, ok := errors.AsType[*sizeError](err); ok {
@@ -109,13 +109,13 @@ func (x *Writer) exceedsLimit(m *sink.Message, to *target) bool {
 	if x.snapshot == nil || x.o.Oversize != StopOversize {
 		return true
 	}
-	return !x.snapshot.optional && !x.session.omissions.Has(m.Sequence, int(m.SubIndex))
+	return !x.snapshot.optional && !x.encoding.omissions.Has(m.Sequence, int(m.SubIndex))
 }
 
 // omits decides whether to omit a message of a snapshot row, and records that. The other
 // messages of the row are unaffected, so an omitted delete still has its tombstone.
 func (x *Writer) omits(o *outgoing, m *sink.Message) bool {
-	omissions := x.session.omissions
+	omissions := x.encoding.omissions
 	detail := x.misfit(o.r.Ordinal, m)
 	switch {
 	case detail != "":
@@ -131,7 +131,7 @@ func (x *Writer) omits(o *outgoing, m *sink.Message) bool {
 
 // misfit describes why an optional message is known not to fit, or returns "".
 func (x *Writer) misfit(ordinal int64, m *sink.Message) string {
-	if limit := x.session.omitAbove; limit > 0 && x.optional() && m.Framed() > limit {
+	if limit := x.encoding.omitAbove; limit > 0 && x.optional() && m.Framed() > limit {
 		return describeSize(m.Framed(), limit) + " (max_message_bytes)"
 	}
 	for _, r := range slices.Backward(x.snapshot.rejected) {
@@ -152,7 +152,7 @@ func describeSize(size, limit int) string {
 
 // reportOmission records drift each time, and logs once per event.
 func (x *Writer) reportOmission(e *event.Event, p *plan, cause event.DriftCause, detail string) {
-	x.session.omissions.Report(driftOf(p.table, cause, detail))
+	x.encoding.omissions.Report(driftOf(p.table, cause, detail))
 	if !x.loggedOmission {
 		x.loggedOmission = true
 		x.o.Logger.Warn("left out a snapshot row that cannot be published", "table", string(p.name), "topic", p.to.topic,

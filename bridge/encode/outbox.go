@@ -13,7 +13,7 @@ import (
 )
 
 // outboxPlan is the part of a plan for an outbox table. Its rows choose their
-// topics, so the session's only writer resolves those as it meets them.
+// topics, so the encoding's only writer resolves those as it meets them.
 type outboxPlan struct {
 	*transform.Outbox
 	template string
@@ -138,7 +138,7 @@ func (x *Writer) badRow(r *event.Row, p *plan, cause error) error {
 	x.counters.outboxBadRows.Add(1)
 	x.o.Logger.Warn("outbox row is not a valid event", "on_bad_row", box.OnBadRow, "table", string(p.name), "position", Position(r.Event), "row", r.Index, "error", cause)
 	if box.diverted == nil {
-		if omissions := x.session.omissions; omissions != nil {
+		if omissions := x.encoding.omissions; omissions != nil {
 			omissions.Report(driftOf(p.table, event.DriftSkipped, "on_bad_row skipped a row at "+Position(r.Event)))
 		}
 		return nil

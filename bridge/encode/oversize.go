@@ -129,7 +129,7 @@ func (x *Writer) send(o *outgoing) (next uint16, err error) {
 	}
 	x.counters.deadLetters.Add(1)
 	if x.optional() {
-		x.session.omissions.Report(driftOf(o.p.table, event.DriftOversized, describeSize(size, o.to.limit)+", and became a dead letter"))
+		x.encoding.omissions.Report(driftOf(o.p.table, event.DriftOversized, describeSize(size, o.to.limit)+", and became a dead letter"))
 	}
 	return x.split(o, o.p.dead, next)
 }

@@ -73,7 +73,7 @@ func (x *Writer) partialRows(part *Part) (next int64, err error) {
 	if column >= 0 {
 		d.Columns = []string{e.Table.Columns[column].Name}
 	}
-	x.session.omissions.Report(d)
+	x.encoding.omissions.Report(d)
 	x.warnOfPartialRows(part, column)
 	return next, err
 }
@@ -90,7 +90,7 @@ func (pl *plan) firstUnlogged(e *event.Event) int {
 
 // warnOfPartialRows warns once for each of the two causes. column is the result of firstUnlogged.
 func (x *Writer) warnOfPartialRows(part *Part, column int) {
-	e, encoder := part.Event, x.session.encoder
+	e, encoder := part.Event, x.encoding.encoder
 	if column >= 0 && isGenerated(e, column) {
 		if !encoder.warnedOfGenerated.Swap(true) {
 			x.o.Logger.Warn("messages lack generated columns", "first_table", string(part.plan.name), "column", e.Table.Columns[column].Name,

@@ -58,14 +58,14 @@ type target struct {
 // Beyond it, plans have to be rebuilt.
 const maxPlans = 32 << 20
 
-// planner makes plans. It belongs to the goroutine that calls Session.Plan,
+// planner makes plans. It belongs to the goroutine that calls Encoding.Plan,
 // except that the writer of outbox rows calls resolve, and heartbeats call frame.
 type planner struct {
 	o             *Options
 	c             *compiled
 	topics        Topics
 	merges        Merges      // may be nil
-	withholding   withholding // of the session
+	withholding   withholding // of the encoding
 	withheldUntil int64       // the last ordinal that recordWithheld has recorded
 	uniqueKeys    bool
 	previewing    bool             // schemas must not be registered
@@ -81,7 +81,7 @@ type planner struct {
 	transactions *plan // of transaction metadata; nil before its first use
 
 	resolving *sync.Mutex       // guards pins
-	pins      map[string]target // topics resolved in this session, without home
+	pins      map[string]target // topics resolved in this encoding, without home
 
 	earlierFilters transform.EarlierFilters
 }
@@ -171,7 +171,7 @@ func (p *planner) useFormat(earlier bool, safeguards codec.Safeguards) {
 	if p.rows.codec != nil && earlier == p.earlier && safeguards == p.safeguards {
 		return
 	}
-	c := p.c.guarded // its cache outlasts the session
+	c := p.c.guarded // its cache outlasts the encoding
 	if safeguards != p.o.Safeguards {
 		c = guard(p.o.Codec, safeguards)
 	}

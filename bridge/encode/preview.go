@@ -60,7 +60,7 @@ type Placement struct {
 //
 // Preview asks the sink for partition counts, which may create topics.
 func (v *Previewer) Preview(ctx context.Context, e *event.Event, visit func(*sink.Message)) (Placement, error) {
-	s := v.session()
+	s := v.encoding()
 	planner := s.planner
 	to, err := planner.route(e.Table)
 	placement := Placement{Topic: to.Topic, KeyField: to.KeyField}
@@ -106,7 +106,7 @@ type KeySample struct {
 // results of two previewers shows whether a change of settings moves keys. There are
 // none for an outbox table.
 func (v *Previewer) SampleKeys(ctx context.Context, t *event.Table) (samples []KeySample, err error) {
-	s := v.session()
+	s := v.encoding()
 	s.planner.sampling = true
 	s.planner.useFormat(false, 0) // the samples need not fit
 	p, err := s.planner.of(ctx, t)
@@ -133,10 +133,10 @@ func (v *Previewer) SampleKeys(ctx context.Context, t *event.Table) (samples []K
 	return samples, nil
 }
 
-// session starts afresh, so that each call sees the current partition counts.
-func (v *Previewer) session() *Session {
+// encoding starts afresh, so that each call sees the current partition counts.
+func (v *Previewer) encoding() *Encoding {
 	topics := &previewTopics{sink: v.encoder.o.Sink, outbox: map[string][]string{}, forms: &v.KeyForms, columns: v.FilterColumns}
-	s := v.encoder.newSession(topics, Start{Epoch: 1, UniqueKeys: v.uniqueKeys, EarlierFilters: v.EarlierFilters,
+	s := v.encoder.newEncoding(topics, Start{Epoch: 1, UniqueKeys: v.uniqueKeys, EarlierFilters: v.EarlierFilters,
 		Safeguards: Safeguards{All: v.encoder.o.Safeguards}})
 	s.planner.previewing = true
 	return s

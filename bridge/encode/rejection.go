@@ -8,13 +8,13 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// Rejection is a change whose message the broker found too large. Later sessions omit the
+// Rejection is a change whose message the broker found too large. Later encodings omit the
 // message of an optional row. They stop before any other change, so it is never skipped (I3).
 type Rejection struct {
 	Ordinal int64
 	Err     *sink.TooLargeError
 
-	snapshot string // the ID of the row's snapshot; set by Session.Plan
+	snapshot string // the ID of the row's snapshot; set by Encoding.Plan
 }
 
 // covers reports whether m is the rejected message, or a later one that would be rejected too.
@@ -33,10 +33,10 @@ func (r *Rejection) covers(ordinal int64, m *sink.Message) (size, limit int, ok 
 
 // barred returns the error to stop with before the change with this ordinal, or nil.
 func (x *Writer) barred(e *event.Event, ordinal int64) error {
-	if ordinal > x.session.lastRejected || x.optional() {
+	if ordinal > x.encoding.lastRejected || x.optional() {
 		return nil
 	}
-	for _, r := range x.session.rejected {
+	for _, r := range x.encoding.rejected {
 		if r.Ordinal != ordinal {
 			continue
 		}

@@ -50,7 +50,7 @@ type queryUse struct {
 }
 
 // planQuery returns the statement of a rows event, or nil if it has none to publish.
-func (s *Session) planQuery(e *event.Event) *rowQuery {
+func (s *Encoding) planQuery(e *event.Event) *rowQuery {
 	o := &s.encoder.o
 	if e.Stmt == nil || o.RowQueryLength <= 0 {
 		return nil

@@ -36,7 +36,7 @@ var measuredRules = []struct {
 
 // eventEncoder returns a function that encodes the benchmark event as maxwell.
 func eventEncoder(t testing.TB, rules transform.Rules) func() {
-	s := testSession(t, testEncoder(t, func(o *Options) {
+	s := testEncoding(t, testEncoder(t, func(o *Options) {
 		o.Codec, o.Rules = built(maxwell.New(maxwell.Options{Maxwell: configtest.Sink("").Maxwell})), rules
 	}))
 	part, _, err := s.Plan(t.Context(), codectest.Bench(t), 0)

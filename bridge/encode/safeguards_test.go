@@ -37,7 +37,7 @@ func TestWorkTablesAreLeftOut(t *testing.T) {
 			o.Safeguards = c.safeguards.All
 		})
 		topics := &previewTopics{sink: e.o.Sink, forms: &keyform.Set{}}
-		s := built(e.NewSession(t.Context(), topics, Start{Epoch: 1, Safeguards: c.safeguards}))
+		s := built(e.NewEncoding(t.Context(), topics, Start{Epoch: 1, Safeguards: c.safeguards}))
 		var keys []string
 		for _, event := range h.events[1 : len(h.events)-1] {
 			if !e.c.takes("shop", event.Table.Name, false) {

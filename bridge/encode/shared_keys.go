@@ -30,7 +30,7 @@ func (x *Writer) noteDelete(r *event.Row, p *plan) {
 	d := &x.deleted
 	if !d.asked {
 		d.asked = true
-		merges := x.session.planner.merges
+		merges := x.encoding.planner.merges
 		isRepair := r.Event.Snapshot() != nil // its comparison has looked at the other tables
 		d.shared = merges != nil && !isRepair && len(p.key) > 0 && merges.SharesKeys(p.table, p.to.topic)
 	}
@@ -63,6 +63,6 @@ func (x *Writer) reportDeletes(p *plan) bool {
 	if !deleted.hasNull {
 		d.Parents = &foreignkey.Trigger{Changes: []foreignkey.Change{change}}
 	}
-	x.session.omissions.Report(d)
+	x.encoding.omissions.Report(d)
 	return true
 }

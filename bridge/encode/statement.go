@@ -13,7 +13,7 @@ import (
 )
 
 // planStatement reports whether to publish a DDL event, and resolves its topic.
-func (s *Session) planStatement(ctx context.Context, e *event.Event) (publish bool, err error) {
+func (s *Encoding) planStatement(ctx context.Context, e *event.Event) (publish bool, err error) {
 	p := s.planner
 	topic := p.c.ddlTopic
 	switch {
@@ -92,7 +92,7 @@ func (x *Writer) statement(part *Part) error {
 
 // ddl writes the message of a statement, which may be several if it is large, and returns the next sub-index.
 func (x *Writer) ddl(e *event.Event) (next uint16, err error) {
-	o := outgoing{e: e, to: x.session.ddlTo.Load(), op: opDDL}
+	o := outgoing{e: e, to: x.encoding.ddlTo.Load(), op: opDDL}
 	if k, ok := x.o.Codec.(codec.DDLKeyer); ok {
 		o.key = x.adopt(k.AppendDDLKey(append(x.s.buf, o.to.keyPrefix...), e))
 	}

@@ -26,7 +26,7 @@ type TableCount struct {
 	Withheld int64  `json:"withheld,omitempty"` // those that a replay left out
 }
 
-// transactionCounter belongs to a session's only writer.
+// transactionCounter belongs to an encoding's only writer.
 type transactionCounter struct {
 	TransactionCounts
 	txn    *event.Txn // the one that ID names; nil for restored counts
@@ -103,7 +103,7 @@ func (x *Writer) transactionEnd(e *event.Event, p *plan) error {
 	if err := x.barred(e, e.Ordinal); err != nil {
 		return err
 	}
-	c, options := x.session.counter, x.o.Transactions
+	c, options := x.encoding.counter, x.o.Transactions
 	c.enter(e)
 	changedRows := e.XID != 0 || e.Index > 0 // unlike DDL and file headers
 	if c.Total == 0 && !(options.Empty && changedRows) {

@@ -37,7 +37,7 @@ import (
 //
 //	withholding            nobody changes it after newWithholding
 //	planner.withheldUntil  the goroutine that plans; see recordWithheld
-//	messageCounts          the only writer, since a session with a withholding is serial
+//	messageCounts          the only writer, since an encoding with a withholding is serial
 
 // Withheld records that a replay left out the rows that some newer settings reject.
 type Withheld struct {
@@ -67,7 +67,7 @@ type newerSettings struct {
 }
 
 // withholding has the recorded settings, oldest first, and then the current ones if they may
-// reject a row. It is nil if a session publishes all its rows.
+// reject a row. It is nil if an encoding publishes all its rows.
 type withholding []*newerSettings
 
 // newWithholding compiles the settings, and may ask the broker for its message counts.

@@ -28,12 +28,12 @@ type Writer struct {
 	o        *Options
 	c        *compiled
 	counters *counters
-	session  *Session
+	encoding *Encoding
 	sc       event.Scanner
 	buffers  ruleBuffers
 	json     bool // the codec writes rows as JSON
 
-	// Only the single writer of a serial session uses these.
+	// Only the single writer of a serial encoding uses these.
 	ctx     context.Context     // for resolving outbox topics
 	counter *transactionCounter // nil unless the current event's rows are counted
 
@@ -64,13 +64,13 @@ type Writer struct {
 	tables     []byte
 }
 
-// NewWriter returns a writer for the parts that s plans. Unless the session is
+// NewWriter returns a writer for the parts that s plans. Unless the encoding is
 // serial, several writers may run concurrently. ctx bounds the wait for a broker
 // when an outbox row names a new topic.
-func (s *Session) NewWriter(ctx context.Context) *Writer {
+func (s *Encoding) NewWriter(ctx context.Context) *Writer {
 	e := s.encoder
 	w, ok := e.o.Codec.(codec.JSONWriter)
-	return &Writer{o: &e.o, c: &e.c, counters: &e.counters, session: s, json: ok && w.WritesJSON(), ctx: ctx}
+	return &Writer{o: &e.o, c: &e.c, counters: &e.counters, encoding: s, json: ok && w.WritesJSON(), ctx: ctx}
 }
 
 // Result describes how a call of [Writer.Write] ended.
@@ -145,7 +145,7 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 	if x.query != nil {
 		x.sc.Row().Query = x.query.sql
 	}
-	x.counter = x.session.counter.forRows(e, p)
+	x.counter = x.encoding.counter.forRows(e, p)
 	next = e.Ordinal + int64(e.Skip)
 	for x.sc.Next() {
 		// Only between row changes: the messages of one change stay together.

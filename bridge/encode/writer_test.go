@@ -313,7 +313,7 @@ func TestLargeEventSpansSlabsI9(t *testing.T) {
 		cs = append(cs, change{nil, &testRow{i, strings.Repeat("y", 100), i}})
 	}
 	h.rows(testTable(t, "a", true), cs...)
-	s := testSession(t, testEncoder(t, nil))
+	s := testEncoding(t, testEncoder(t, nil))
 	part, _, err := s.Plan(t.Context(), h.events[1], h.ord)
 	if err != nil {
 		t.Fatal(err)

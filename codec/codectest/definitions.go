@@ -24,7 +24,7 @@ func (nobody) Scan(_, _ event.Position, _ func(*binlog.Statement)) error {
 	return errors.New("nobody knows")
 }
 
-// kept is a schema.Keeper that keeps nothing.
+// kept is a schema.Store that keeps nothing.
 type kept struct{}
 
 func (kept) Load(context.Context) ([]byte, error) { return nil, nil }

@@ -137,7 +137,7 @@ func (h *History) FormerTables(schema string) (names []ddl.Name) {
 		}
 		break
 	}
-	if !known && (h.saver.keeper == nil || len(names) > 0) {
+	if !known && (h.saver.store == nil || len(names) > 0) {
 		return nil
 	}
 	return names

@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-func reload(t *testing.T, k Keeper) *History {
+func reload(t *testing.T, k Store) *History {
 	t.Helper()
 	h := NewHistory(k)
 	if err := h.Load(t.Context()); err != nil {
@@ -54,7 +54,7 @@ func TestLargePlainHistoryMigratesToSharedFormat(t *testing.T) {
 	}
 }
 
-// smallBox is a Keeper with a size limit, like a ZooKeeper node.
+// smallBox is a Store with a size limit, like a ZooKeeper node.
 type smallBox struct{ box }
 
 func (b *smallBox) Save(ctx context.Context, data []byte) error {

@@ -29,18 +29,18 @@ type History struct {
 }
 
 // NewHistory returns a History that is loaded from k when it is first used. k may be nil.
-func NewHistory(k Keeper) *History {
-	h := &History{defs: newDefinitions(), skips: skips{}, saver: saver{keeper: k}}
+func NewHistory(k Store) *History {
+	h := &History{defs: newDefinitions(), skips: skips{}, saver: saver{store: k}}
 	h.lineage.clear()
 	return h
 }
 
 // Passed drops obsolete versions once many have accumulated. It applies to a
-// history without a Keeper whose only reader never restarts before pos.
+// history without a Store whose only reader never restarts before pos.
 func (h *History) Passed(pos event.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.saver.keeper == nil && h.compactionDue() {
+	if h.saver.store == nil && h.compactionDue() {
 		h.advance(&pos)
 		h.compact([]event.Position{pos})
 	}

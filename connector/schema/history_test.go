@@ -13,7 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// box is a Keeper in memory.
+// box is a Store in memory.
 type box struct {
 	data    []byte
 	cursors []event.Position
@@ -56,7 +56,7 @@ func columnsOf(v *View, table string) string {
 }
 
 // begun returns a history whose definitions were read at an offset, for a reader at another.
-func begun(k Keeper, pos, at uint64) *History {
+func begun(k Store, pos, at uint64) *History {
 	h := NewHistory(k)
 	h.begin(srv, positionAt(pos), positionAt(at), map[ddl.Name]*ddl.Table{
 		{Schema: "shop"}: {Charset: "utf8mb4"}, shopT: integer("a", "b"), {Schema: "shop", Table: "u"}: integer("x"),

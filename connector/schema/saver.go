@@ -14,8 +14,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 )
 
-// Keeper stores a history alongside its destination's cursors.
-type Keeper interface {
+// Store stores a history alongside its destination's cursors.
+type Store interface {
 	// Load returns the saved data, or nil if there is none.
 	Load(ctx context.Context) ([]byte, error)
 
@@ -29,14 +29,14 @@ type Keeper interface {
 // compactAfter is the least number of new versions that triggers a compaction.
 const compactAfter = 256
 
-// ErrTooLarge means that a history exceeds its size limit. A Keeper's errors
+// ErrTooLarge means that a history exceeds its size limit. A Store's errors
 // also use it.
 var ErrTooLarge = errors.New("the schema history is too large")
 
 // saver knows where a history is stored, and what is not stored yet.
 type saver struct {
-	keeper Keeper     // nil: nothing outlives the process
-	busy   sync.Mutex // held during a load or save; taken before History.mu, which guards the rest
+	store Store      // nil: nothing outlives the process
+	busy  sync.Mutex // held during a load or save; taken before History.mu, which guards the rest
 
 	reuse     bool   // see ReuseSavedData
 	buffer    []byte // of the last save
@@ -66,9 +66,9 @@ func (s *saver) grew(entries int) {
 func (s *saver) pending() bool { return s.changes != s.saved }
 
 // durable reports whether a later process will have the same definitions.
-func (s *saver) durable() bool { return s.keeper != nil && !s.inMemory }
+func (s *saver) durable() bool { return s.store != nil && !s.inMemory }
 
-// ReuseSavedData declares that the Keeper does not retain the data that it is given,
+// ReuseSavedData declares that the Store does not retain the data that it is given,
 // so that a save need not allocate memory for the whole history.
 func (h *History) ReuseSavedData() {
 	h.mu.Lock()
@@ -82,10 +82,10 @@ func (h *History) Load(ctx context.Context) error {
 	defer h.saver.busy.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.saver.loaded || h.saver.keeper == nil {
+	if h.saver.loaded || h.saver.store == nil {
 		return nil
 	}
-	data, err := h.saver.keeper.Load(ctx)
+	data, err := h.saver.store.Load(ctx)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (h *History) Save(ctx context.Context, read event.Position) error {
 	h.saver.busy.Lock()
 	defer h.saver.busy.Unlock()
 	h.mu.Lock()
-	if h.saver.keeper == nil {
+	if h.saver.store == nil {
 		h.mu.Unlock()
 		return nil
 	}
@@ -134,7 +134,7 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 	var cursors []event.Position
 	if compact {
 		var err error
-		if cursors, err = h.saver.keeper.Cursors(ctx); err != nil {
+		if cursors, err = h.saver.store.Cursors(ctx); err != nil {
 			return fmt.Errorf("schema history: %w", err)
 		}
 	}
@@ -164,7 +164,7 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 		return err
 	}
 	killpoint.Hit("history.save")
-	if err := h.saver.keeper.Save(ctx, data); err != nil {
+	if err := h.saver.store.Save(ctx, data); err != nil {
 		return fmt.Errorf("schema history: %w", err)
 	}
 	killpoint.Hit("history.saved")
@@ -192,10 +192,10 @@ func (h *History) Unsaved() bool {
 // Unused reports whether the history is persistent and its destination has
 // neither saved definitions nor cursors, as at a first start.
 func (h *History) Unused(ctx context.Context) (bool, error) {
-	if err := h.Load(ctx); err != nil || h.saver.keeper == nil {
+	if err := h.Load(ctx); err != nil || h.saver.store == nil {
 		return false, err
 	}
-	cursors, err := h.saver.keeper.Cursors(ctx)
+	cursors, err := h.saver.store.Cursors(ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return err == nil && len(cursors) == 0 && !h.defs.known, err

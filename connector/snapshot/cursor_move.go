@@ -232,12 +232,12 @@ func (l *Log) Erase(ctx context.Context) error {
 // end is exclusive. l.mu is held.
 func (l *Log) storedChunks(ctx context.Context) (from, end int64, _ error) {
 	from, first := int64(1), int64(1)
-	data, err := l.keeper.Load(ctx, logDocument)
+	data, err := l.store.Load(ctx, logDocument)
 	if s := new(state); err == nil && data != nil && decodeState(data, s) == nil {
 		from, first = s.From, s.First
 	}
 	for end = first + 1; err == nil || errors.Is(err, ErrDamaged); end++ {
-		if data, err = l.keeper.Load(ctx, headName(end)); data == nil && err == nil {
+		if data, err = l.store.Load(ctx, headName(end)); data == nil && err == nil {
 			return from, end, nil
 		}
 	}

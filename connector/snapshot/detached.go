@@ -67,7 +67,7 @@ func (l *Log) Beyond(ctx context.Context, was, now int64) (int64, error) {
 // in between, call it again.
 func (l *Log) Rejoin(ctx context.Context, client string, was, now, oldest int64) error {
 	if now < 0 {
-		return fmt.Errorf("destination %s: snapshots: client %s cannot rejoin at ordinal %d", l.keeper.Destination(), client, now)
+		return fmt.Errorf("destination %s: snapshots: client %s cannot rejoin at ordinal %d", l.store.Destination(), client, now)
 	}
 	return l.change(ctx, func(v *view) error {
 		s, left := v.state, v.chunks
@@ -91,7 +91,7 @@ func (l *Log) Rejoin(ctx context.Context, client string, was, now, oldest int64)
 			s.Reached = max(s.Reached, s.Base, s.Passed)
 			s.Base, s.Passed = min(s.Base, now), min(s.Passed, now)
 		}
-		l.passed = mark{}
+		l.passed = cursorSample{}
 		_, err := l.save(ctx, v, s, left)
 		return err
 	})
@@ -108,7 +108,7 @@ func with[M ~map[string]V, V any](m M, key string, value V) M {
 // detached returns the detached cursors. Read the attached ones first, so that a
 // cursor which detaches in between is in both results.
 func (l *Log) detached(ctx context.Context) (map[string]int64, error) {
-	cursors, err := l.keeper.Detached(ctx)
+	cursors, err := l.store.Detached(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("snapshots: %w", err)
 	}

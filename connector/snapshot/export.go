@@ -19,7 +19,7 @@ type Document struct {
 // Export returns the current documents, state first, or none if no snapshot was
 // ever requested. If another process is changing them, it may fail or return an
 // inconsistent set. Two identical results are consistent.
-func Export(ctx context.Context, k Keeper) ([]Document, error) {
+func Export(ctx context.Context, k Store) ([]Document, error) {
 	l := NewLog(k)
 	data, err := k.Load(ctx, logDocument)
 	if err != nil || data == nil {
@@ -70,7 +70,7 @@ func (l *Log) Import(ctx context.Context, docs []Document, oldest int64) error {
 	if len(docs) > 0 && theirs.docs[logDocument] == nil {
 		return l.damaged(logDocument, errors.New("document is missing"))
 	}
-	from := &Log{keeper: labelled{theirs, l.keeper.Destination()}}
+	from := &Log{store: labelled{theirs, l.store.Destination()}}
 	t, err := from.load(ctx)
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (l *Log) Import(ctx context.Context, docs []Document, oldest int64) error {
 		return err
 	}
 	if since := max(v.last(), v.Passed, v.Reached); since > oldest && (v.Life != t.Life || v.next() != t.next() || v.Base != t.Base) {
-		return errcode.SnapshotPositionLost.Errorf("destination %s: the export predates snapshot chunks up to ordinal %d, so its ordinals are obsolete", l.keeper.Destination(), since).
+		return errcode.SnapshotPositionLost.Errorf("destination %s: the export predates snapshot chunks up to ordinal %d, so its ordinals are obsolete", l.store.Destination(), since).
 			WithFix("move to that position with new ordinals: binlogmq cursor set")
 	}
 	if len(docs) == 0 {
@@ -130,7 +130,7 @@ func (l *Log) Import(ctx context.Context, docs []Document, oldest int64) error {
 			return fmt.Errorf("snapshots: %w", err)
 		}
 	}
-	if err := l.keeper.Save(ctx, logDocument, data); err != nil {
+	if err := l.store.Save(ctx, logDocument, data); err != nil {
 		return fmt.Errorf("snapshots: %w", err)
 	}
 	l.setView(nil)
@@ -138,9 +138,9 @@ func (l *Log) Import(ctx context.Context, docs []Document, oldest int64) error {
 	return nil
 }
 
-// labelled is a Keeper with the name of a destination.
+// labelled is a Store with the name of a destination.
 type labelled struct {
-	Keeper
+	Store
 	destination string
 }
 

@@ -23,7 +23,7 @@ func TestExport(t *testing.T) {
 		must(t, l.Append(ctx, chunkAt(table, "one", 20, strings.Repeat("y", 100))))
 		return b, l
 	}
-	export := func(k Keeper) []Document {
+	export := func(k Store) []Document {
 		docs, err := Export(ctx, k)
 		must(t, err)
 		again, err := Export(ctx, k)

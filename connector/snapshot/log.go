@@ -17,9 +17,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 )
 
-// Keeper stores a destination's snapshot documents next to its cursors. It must
+// Store stores a destination's snapshot documents next to its cursors. It must
 // be safe for concurrent use; saves are never concurrent.
-type Keeper interface {
+type Store interface {
 	// Destination names the destination, for errors.
 	Destination() string
 
@@ -86,8 +86,8 @@ const (
 // after its pieces "snapshot-N-0" and so on, so an interrupted write is
 // invisible and is cleaned up later.
 type Log struct {
-	keeper Keeper
-	view   atomic.Pointer[view] // saved state; nil until loaded
+	store Store
+	view  atomic.Pointer[view] // saved state; nil until loaded
 
 	readings readings
 	changed  atomic.Pointer[chan struct{}] // see Changed; nil if nobody waits
@@ -96,7 +96,7 @@ type Log struct {
 	clean  bool       // what earlier processes left undone is done
 	unsure int64      // chunk whose head may have been written despite a store error; 0 if none
 	undo   bool       // a move did not start, but the store may have recorded it
-	passed mark
+	passed cursorSample
 	grace  time.Duration
 	buffer []byte // reused to encode chunks
 
@@ -167,11 +167,11 @@ type Status struct {
 }
 
 // NewLog returns a Log that is loaded from k when it is first used. With nil everything is kept in memory only.
-func NewLog(k Keeper) *Log {
+func NewLog(k Store) *Log {
 	if k == nil {
 		k = &memory{}
 	}
-	return &Log{keeper: k, grace: grace}
+	return &Log{store: k, grace: grace}
 }
 
 // Load reads the saved state once, without modifying it.
@@ -194,7 +194,7 @@ func (l *Log) load(ctx context.Context) (*view, error) {
 	// so a missing chunk is corrupt only if the log is unchanged.
 	var previous []byte
 	for {
-		data, err := l.keeper.Load(ctx, logDocument)
+		data, err := l.store.Load(ctx, logDocument)
 		if err != nil {
 			return nil, fmt.Errorf("snapshots: %w", err)
 		}
@@ -340,7 +340,7 @@ func (l *Log) save(ctx context.Context, v *view, s state, chunks []entry) (*view
 	data, err := encodeState(&s)
 	if err == nil {
 		killpoint.Hit("snapshot.save")
-		err = l.keeper.Save(ctx, logDocument, data)
+		err = l.store.Save(ctx, logDocument, data)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("snapshots: %w", err)
@@ -438,7 +438,7 @@ func (l *Log) Append(ctx context.Context, c *Chunk) error {
 			return ErrEnded
 		}
 		if err := c.check(v.last()); err != nil {
-			return fmt.Errorf("destination %s: snapshot %s: %w", l.keeper.Destination(), c.After.Request, err)
+			return fmt.Errorf("destination %s: snapshot %s: %w", l.store.Destination(), c.After.Request, err)
 		}
 		n := v.next()
 		snap := *c.Snapshot
@@ -508,7 +508,7 @@ func (l *Log) Recipients() []string {
 // before a Reset.
 func newLogID() string { return rand.Text() }
 
-// memory is a non-persistent Keeper without cursors.
+// memory is a non-persistent Store without cursors.
 type memory struct {
 	mu   sync.Mutex
 	docs map[string][]byte

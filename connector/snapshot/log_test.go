@@ -19,7 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// box is a Keeper in memory that dies: from its nth write on nothing is saved any more, and the nth may be saved all the same.
+// box is a Store in memory that dies: from its nth write on nothing is saved any more, and the nth may be saved all the same.
 type box struct {
 	mu         sync.Mutex
 	docs       map[string][]byte
@@ -127,7 +127,7 @@ func chunkAt(table *event.Table, request string, ordinal int64, rows ...string) 
 	return c
 }
 
-func fresh(k Keeper) *Log {
+func fresh(k Store) *Log {
 	l := NewLog(k)
 	l.grace = 0
 	return l
@@ -144,7 +144,7 @@ func must(t testing.TB, err error) {
 // TestLog: what is saved is there again after a start, byte for byte (I5), until all cursors have passed it.
 func TestLog(t *testing.T) {
 	ctx := context.Background()
-	for name, k := range map[string]Keeper{"a store": newBox(), "memory": nil} {
+	for name, k := range map[string]Store{"a store": newBox(), "memory": nil} {
 		t.Run(name, func(t *testing.T) {
 			b, _ := k.(*box)
 			l := fresh(k)

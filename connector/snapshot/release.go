@@ -12,8 +12,8 @@ import (
 // saved.
 const grace = 5 * time.Second
 
-// mark is the oldest cursor's ordinal at a point in time.
-type mark struct {
+// cursorSample is the oldest cursor's ordinal at a point in time.
+type cursorSample struct {
 	ordinal int64
 	at      time.Time
 }
@@ -58,7 +58,7 @@ func (l *Log) dropPassed(ctx context.Context) error {
 	if err != nil || len(v.chunks) == 0 {
 		return err
 	}
-	// If so, the cursors include every subscription that began before the last mark.
+	// If so, the cursors include every subscription that began before the last sample.
 	complete := l.subscribing != nil && !l.subscribing()
 	attached, err := l.cursors(ctx)
 	client, oldest := lowest(attached, v.Base)
@@ -73,13 +73,13 @@ func (l *Log) dropPassed(ctx context.Context) error {
 		return nil
 	}
 	if l.passed.at.IsZero() || oldest < l.passed.ordinal {
-		l.passed, complete = mark{oldest, time.Now()}, false
+		l.passed, complete = cursorSample{oldest, time.Now()}, false
 	}
 	if !complete && time.Since(l.passed.at) < l.grace {
 		return nil
 	}
 	n := v.passed(l.passed.ordinal)
-	if l.passed = (mark{oldest, time.Now()}); n == 0 {
+	if l.passed = (cursorSample{oldest, time.Now()}); n == 0 {
 		return nil
 	}
 	detached, err := l.detached(ctx)
@@ -115,7 +115,7 @@ func (l *Log) sweep(ctx context.Context) (more bool, err error) {
 	if v == nil || v.From == v.First || ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	if err := l.discard(ctx, v.From, l.keeper.Discard); err != nil {
+	if err := l.discard(ctx, v.From, l.store.Discard); err != nil {
 		return false, err
 	}
 	swept := *v
@@ -126,7 +126,7 @@ func (l *Log) sweep(ctx context.Context) (more bool, err error) {
 
 // cursors returns the ordinals of the attached cursors.
 func (l *Log) cursors(ctx context.Context) (map[string]int64, error) {
-	all, err := l.keeper.Cursors(ctx)
+	all, err := l.store.Cursors(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("snapshots: %w", err)
 	}

@@ -134,7 +134,7 @@ func Damaged(destination, name string, err error) error {
 
 // damaged calls Damaged for this destination.
 func (l *Log) damaged(name string, err error) error {
-	return Damaged(l.keeper.Destination(), name, err)
+	return Damaged(l.store.Destination(), name, err)
 }
 
 // head is the document "snapshot-N": a chunk's position and a summary of its
@@ -169,7 +169,7 @@ func (h *head) bytes() int64 { return h.Size + int64(h.Pieces+1)*documentBytes }
 
 // head reads the head of a chunk; nil: there is none that counts.
 func (l *Log) head(ctx context.Context, life string, n int64) (*head, error) {
-	data, err := l.keeper.Load(ctx, headName(n))
+	data, err := l.store.Load(ctx, headName(n))
 	if err != nil {
 		return nil, fmt.Errorf("snapshots: %w", err)
 	}
@@ -327,7 +327,7 @@ func (l *Log) write(ctx context.Context, life string, n int64, c *Chunk) (*head,
 	if len(data) <= rawPieceBytes {
 		l.buffer = data
 	}
-	h := &head{Format: chunkFormat, Life: life, Number: n, Ordinal: c.Ordinal, End: c.End, Counts: c.Counts, Request: c.After.Request, Raw: l.keeper.Local()}
+	h := &head{Format: chunkFormat, Life: life, Number: n, Ordinal: c.Ordinal, End: c.End, Counts: c.Counts, Request: c.After.Request, Raw: l.store.Local()}
 	if !h.Raw {
 		z, err := packer()
 		if err != nil {
@@ -337,7 +337,7 @@ func (l *Log) write(ctx context.Context, life string, n int64, c *Chunk) (*head,
 	}
 	h.Size = int64(len(data))
 	for piece := range slices.Chunk(data, int(h.pieceBytes())) {
-		if err := l.keeper.SaveBinary(ctx, pieceName(n, h.Pieces), piece); err != nil {
+		if err := l.store.SaveBinary(ctx, pieceName(n, h.Pieces), piece); err != nil {
 			return nil, err
 		}
 		killpoint.Hit("snapshot.piece")
@@ -348,7 +348,7 @@ func (l *Log) write(ctx context.Context, life string, n int64, c *Chunk) (*head,
 		return nil, err
 	}
 	l.unsure = n
-	if err := l.keeper.Save(ctx, headName(n), text); err != nil { // I7: this write makes the chunk part of the stream
+	if err := l.store.Save(ctx, headName(n), text); err != nil { // I7: this write makes the chunk part of the stream
 		return nil, err
 	}
 	l.unsure = 0
@@ -367,7 +367,7 @@ func (l *Log) chunk(ctx context.Context, life string, n int64, e *entry) (*Chunk
 	}
 	data := make([]byte, 0, min(h.Size, 4<<20))
 	for i := range h.Pieces {
-		text, err := l.keeper.Load(ctx, pieceName(n, i))
+		text, err := l.store.Load(ctx, pieceName(n, i))
 		if err != nil {
 			return nil, fmt.Errorf("snapshots: %w", err)
 		}
@@ -395,7 +395,7 @@ func (l *Log) chunk(ctx context.Context, life string, n int64, e *entry) (*Chunk
 func (l *Log) discard(ctx context.Context, n int64, remove func(context.Context, string) error) error {
 	last := 0
 	var h head
-	if data, err := l.keeper.Load(ctx, headName(n)); err == nil && decodeHead(data, n, &h) == nil {
+	if data, err := l.store.Load(ctx, headName(n)); err == nil && decodeHead(data, n, &h) == nil {
 		last = h.Pieces // spares loading them
 	}
 	// A head that counts nowhere yet must go before its pieces; one that does not count any more may.
@@ -403,7 +403,7 @@ func (l *Log) discard(ctx context.Context, n int64, remove func(context.Context,
 		return fmt.Errorf("snapshots: %w", err)
 	}
 	for {
-		data, err := l.keeper.Load(ctx, pieceName(n, last))
+		data, err := l.store.Load(ctx, pieceName(n, last))
 		if err != nil && !errors.Is(err, ErrDamaged) {
 			return fmt.Errorf("snapshots: %w", err)
 		}
@@ -424,4 +424,4 @@ func (l *Log) discard(ctx context.Context, n int64, remove func(context.Context,
 }
 
 // remove deletes a document durably.
-func (l *Log) remove(ctx context.Context, name string) error { return l.keeper.Save(ctx, name, nil) }
+func (l *Log) remove(ctx context.Context, name string) error { return l.store.Save(ctx, name, nil) }

@@ -9,13 +9,13 @@ import (
 // error. It saves nothing, and another process may be using the same state.
 func (l *Log) Verify(ctx context.Context) error {
 	for {
-		before, _ := l.keeper.Load(ctx, logDocument) // readAll reports a failure
-		err := NewLog(l.keeper).readAll(ctx)
+		before, _ := l.store.Load(ctx, logDocument) // readAll reports a failure
+		err := NewLog(l.store).readAll(ctx)
 		if err == nil {
 			return nil
 		}
 		// A running process updates this document before it deletes chunks.
-		if after, e := l.keeper.Load(ctx, logDocument); e != nil || ctx.Err() != nil || bytes.Equal(before, after) {
+		if after, e := l.store.Load(ctx, logDocument); e != nil || ctx.Err() != nil || bytes.Equal(before, after) {
 			return err
 		}
 	}

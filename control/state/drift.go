@@ -24,7 +24,7 @@ const (
 	maxLazySaveDelay = 15 * time.Second
 )
 
-// DriftLog stamps, locks and saves a [drift.Ledger]. It is safe for concurrent use. Changes
+// DriftLog timestamps, locks and saves a [drift.Ledger]. It is safe for concurrent use. Changes
 // are durable after Save.
 type DriftLog struct {
 	store       meta.Documents
@@ -54,7 +54,7 @@ func LoadDrift(ctx context.Context, store meta.Documents, destination string) (*
 		return l, err
 	}
 	l.clock.Resume(document.Newest())
-	ledger, err := drift.Decode(&document, l.stamp())
+	ledger, err := drift.Decode(&document, l.timestamp())
 	if err != nil {
 		return l, fmt.Errorf("document %s of destination %s: %w", DriftDocument, destination, errors.Join(meta.ErrDamaged, err))
 	}
@@ -87,12 +87,12 @@ func (l *DriftLog) Import(ctx context.Context, exported []byte) error {
 	return saveJSON(ctx, l.store, l.destination, DriftDocument, document)
 }
 
-func (l *DriftLog) stamp() time.Time {
+func (l *DriftLog) timestamp() time.Time {
 	now := time.Now()
 	if l.started.IsZero() {
 		l.started = now
 	}
-	return l.clock.Stamp(now, now.Sub(l.started))
+	return l.clock.Timestamp(now, now.Sub(l.started))
 }
 
 // read calls f with the lock held.
@@ -102,8 +102,8 @@ func read[T any](l *DriftLog, f func() T) T {
 	return f()
 }
 
-// Now returns a stamp that follows all earlier inputs, and precedes all later ones.
-func (l *DriftLog) Now() time.Time { return read(l, l.stamp) }
+// Now returns a timestamp that follows all earlier inputs, and precedes all later ones.
+func (l *DriftLog) Now() time.Time { return read(l, l.timestamp) }
 
 // Apply is [drift.Apply].
 func (l *DriftLog) Apply(input drift.Input) drift.Effect {
@@ -113,7 +113,7 @@ func (l *DriftLog) Apply(input drift.Input) drift.Effect {
 }
 
 func (l *DriftLog) apply(input drift.Input) drift.Effect {
-	effect := drift.Apply(&l.ledger, input, l.stamp())
+	effect := drift.Apply(&l.ledger, input, l.timestamp())
 	switch {
 	case effect.Save == drift.SaveNow:
 		l.markUnsaved()
@@ -156,7 +156,7 @@ func (l *DriftLog) write(ctx context.Context) (size int, err error) {
 	room := cmp.Or(l.refused*3/4, drift.MaxDocumentBytes)
 	l.mu.Lock()
 	changes := l.changes
-	data, err := drift.Encode(&l.ledger, l.stamp(), room)
+	data, err := drift.Encode(&l.ledger, l.timestamp(), room)
 	l.noted = time.Time{}
 	l.mu.Unlock()
 	if err == nil {
@@ -224,7 +224,7 @@ func (l *DriftLog) AwaitingRows(sink string) []drift.SinkTable {
 
 // NextScan is [drift.Ledger.NextScan]. eligible runs with the log locked.
 func (l *DriftLog) NextScan(sink string, s drift.Settings, eligible func(*drift.Table) bool) *drift.Table {
-	return read(l, func() *drift.Table { return l.ledger.NextScan(sink, s, l.stamp(), eligible) })
+	return read(l, func() *drift.Table { return l.ledger.NextScan(sink, s, l.timestamp(), eligible) })
 }
 
 // Tables is [drift.Ledger.Tables].

@@ -29,7 +29,7 @@ func NewHistory(s Store, destination string) *schema.History {
 	return h
 }
 
-// Load implements schema.Keeper.
+// Load implements schema.Store.
 func (k *HistoryStore) Load(ctx context.Context) ([]byte, error) {
 	data, err := k.Store.LoadDocument(ctx, k.Name, meta.SchemaHistory)
 	switch {
@@ -42,7 +42,7 @@ func (k *HistoryStore) Load(ctx context.Context) ([]byte, error) {
 	return data, err
 }
 
-// Save implements schema.Keeper.
+// Save implements schema.Store.
 func (k *HistoryStore) Save(ctx context.Context, data []byte) error {
 	err := k.Store.SaveDocument(ctx, k.Name, meta.SchemaHistory, data)
 	if errors.Is(err, meta.ErrTooLarge) {
@@ -53,7 +53,7 @@ func (k *HistoryStore) Save(ctx context.Context, data []byte) error {
 	return err
 }
 
-// Cursors implements schema.Keeper. A corrupt cursor needs no definitions, because
+// Cursors implements schema.Store. A corrupt cursor needs no definitions, because
 // it cannot resume where it was.
 func (k *HistoryStore) Cursors(ctx context.Context) (positions []event.Position, err error) {
 	cursors, err := ListCursors(ctx, k.Store, k.Name)

@@ -22,10 +22,10 @@ func NewSnapshotLog(s Store, destination string) *snapshot.Log {
 	return snapshot.NewLog(&SnapshotStore{Store: s, Name: destination})
 }
 
-// Destination implements snapshot.Keeper.
+// Destination implements snapshot.Store.
 func (k *SnapshotStore) Destination() string { return k.Name }
 
-// Load implements snapshot.Keeper.
+// Load implements snapshot.Store.
 func (k *SnapshotStore) Load(ctx context.Context, name string) ([]byte, error) {
 	data, err := k.Store.LoadDocument(ctx, k.Name, name)
 	switch {
@@ -37,7 +37,7 @@ func (k *SnapshotStore) Load(ctx context.Context, name string) ([]byte, error) {
 	return data, err
 }
 
-// Save implements snapshot.Keeper.
+// Save implements snapshot.Store.
 func (k *SnapshotStore) Save(ctx context.Context, name string, data []byte) error {
 	err := k.Store.SaveDocument(ctx, k.Name, name, data)
 	if errors.Is(err, meta.ErrTooLarge) {
@@ -47,7 +47,7 @@ func (k *SnapshotStore) Save(ctx context.Context, name string, data []byte) erro
 	return err
 }
 
-// SaveBinary implements snapshot.Keeper.
+// SaveBinary implements snapshot.Store.
 func (k *SnapshotStore) SaveBinary(ctx context.Context, name string, data []byte) error {
 	if store, ok := k.Store.(meta.BinaryDocuments); ok {
 		return store.SaveBinaryDocument(ctx, k.Name, name, data)
@@ -59,7 +59,7 @@ func (k *SnapshotStore) SaveBinary(ctx context.Context, name string, data []byte
 	return k.Save(ctx, name, text)
 }
 
-// Discard implements snapshot.Keeper.
+// Discard implements snapshot.Store.
 func (k *SnapshotStore) Discard(ctx context.Context, name string) error {
 	if store, ok := k.Store.(meta.Discarder); ok {
 		return store.DiscardDocument(k.Name, name)
@@ -67,14 +67,14 @@ func (k *SnapshotStore) Discard(ctx context.Context, name string) error {
 	return k.Save(ctx, name, nil)
 }
 
-// Local implements snapshot.Keeper.
+// Local implements snapshot.Store.
 func (k *SnapshotStore) Local() bool {
 	_, binary := k.Store.(meta.BinaryDocuments)
 	_, remote := k.Store.(meta.Remote)
 	return binary && !remote
 }
 
-// Cursors implements snapshot.Keeper. Between two numberings no cursor is attached,
+// Cursors implements snapshot.Store. Between two numberings no cursor is attached,
 // and the members of the last one decide which chunks are read again.
 func (k *SnapshotStore) Cursors(ctx context.Context) (map[string]int64, error) {
 	cursors, err := ListCursors(ctx, k.Store, k.Name)
@@ -85,7 +85,7 @@ func (k *SnapshotStore) Cursors(ctx context.Context) (map[string]int64, error) {
 	return cursors.ordinals(func(c *Cursor) bool { return c.HasPosition() && c.Record.Numbering.ID == newest }), err
 }
 
-// Detached implements snapshot.Keeper. A corrupt cursor has missed every
+// Detached implements snapshot.Store. A corrupt cursor has missed every
 // chunk.
 func (k *SnapshotStore) Detached(ctx context.Context) (map[string]int64, error) {
 	cursors, err := ListCursors(ctx, k.Store, k.Name)

@@ -288,9 +288,9 @@ func (b *balance) decide(session int64, targets, owners map[string]int64, names 
 	by := map[string]owner{}
 	view := b.s.roster.View()
 	for _, d := range b.offered {
-		if keeper := view.Owners[d]; keeper.KeepsStop {
+		if current := view.Owners[d]; current.KeepsStop {
 			delete(b.unowned, d)
-			turns[d] = keeper.Self
+			turns[d] = current.Self
 			continue
 		}
 		owner, owned := owners[d]

@@ -17,20 +17,20 @@ type commitTracker struct {
 
 	mu      sync.Mutex
 	state   producerState
-	acked   mark // by the owner
-	highest mark // last message known to be committed in this series
-	claimed bool // this process has committed a cursor record
+	acked   messageSeq // by the owner
+	highest messageSeq // last message known to be committed in this series
+	claimed bool       // this process has committed a cursor record
 	taken   *takeover
 
-	total int64 // messages accepted
-	last  mark  // the last of them
+	total int64      // messages accepted
+	last  messageSeq // the last of them
 	marks []markAt
 }
 
 // markAt maps a result of Sink.Mark to its message.
 type markAt struct {
 	n int64
-	m mark
+	m messageSeq
 }
 
 func newCommitTracker() *commitTracker {
@@ -39,14 +39,14 @@ func newCommitTracker() *commitTracker {
 	return &commitTracker{owner: hex.EncodeToString(id[:])}
 }
 
-func (ct *commitTracker) begin(t producerState, acked, committed mark, taken *takeover) {
+func (ct *commitTracker) begin(t producerState, acked, committed messageSeq, taken *takeover) {
 	ct.mu.Lock()
 	defer ct.mu.Unlock()
 	ct.state, ct.acked, ct.highest, ct.taken = t, acked, committed, taken
 	ct.marks = nil
 }
 
-func (ct *commitTracker) accept(m mark) {
+func (ct *commitTracker) accept(m messageSeq) {
 	ct.mu.Lock()
 	ct.total, ct.last = ct.total+1, m
 	ct.mu.Unlock()
@@ -86,7 +86,7 @@ func (ct *commitTracker) append(dst []byte) []byte {
 }
 
 // committed records a commit up to m.
-func (ct *commitTracker) committed(m mark) {
+func (ct *commitTracker) committed(m messageSeq) {
 	ct.mu.Lock()
 	defer ct.mu.Unlock()
 	ct.claimed = true
@@ -109,7 +109,7 @@ func (ct *commitTracker) replayed() func() bool {
 }
 
 // record returns the cursor record for a commit up to m.
-func (ct *commitTracker) record(topic string, m mark) *sink.Message {
+func (ct *commitTracker) record(topic string, m messageSeq) *sink.Message {
 	ct.mu.Lock()
 	r := cursorRecord{Version: cursorVersion, Generation: ct.state.Generation, Owner: ct.owner, Time: time.Now().UnixMilli()}
 	ct.mu.Unlock()

@@ -24,14 +24,14 @@ type cursorRecord struct {
 	Time       int64  `json:"time"`  // Unix milliseconds; informational
 }
 
-func (r *cursorRecord) mark() mark { return savedMark(r.Sequence, r.Sub) }
+func (r *cursorRecord) messageSeq() messageSeq { return savedMessageSeq(r.Sequence, r.Sub) }
 
-// savedMark converts the stored form of a mark, in which nil means none.
-func savedMark(sequence *int64, sub uint16) mark {
+// savedMessageSeq converts the stored form of a messageSeq, in which nil means none.
+func savedMessageSeq(sequence *int64, sub uint16) messageSeq {
 	if sequence == nil {
-		return mark{}
+		return messageSeq{}
 	}
-	return mark{*sequence, sub, true}
+	return messageSeq{*sequence, sub, true}
 }
 
 func parseCursor(value []byte) (r cursorRecord, err error) {
@@ -57,7 +57,7 @@ type producerState struct {
 	Sub         uint16 `json:"sub,omitempty"`
 }
 
-func (t *producerState) mark() mark { return savedMark(t.Sequence, t.Sub) }
+func (t *producerState) messageSeq() messageSeq { return savedMessageSeq(t.Sequence, t.Sub) }
 
 // isProducerState distinguishes a transactional state, or that of at_least_once, from a sequenced one.
 func isProducerState(state []byte) bool { return len(state) > 0 && state[0] == '{' }

@@ -19,7 +19,7 @@ import (
 //
 // A message that no request could hold stays plain, because readers, including the sink's
 // own recovery, limit what a batch may expand to.
-func (l *lane) needsGzip(b *batch) bool {
+func (l *lane) needsGzip(b *producerBatch) bool {
 	if !l.ses.s.o.GzipLarge || len(b.entries) > 1 || l.t.refusesGzip {
 		return false
 	}
@@ -31,7 +31,7 @@ func (t *topic) plainLimit() int { return cmp.Or(t.learnedLimit, t.limit, maxBat
 
 // switchesToGzip notes that the broker has rejected a message for its size. It reports whether
 // the next attempt differs. The session's mu is held.
-func (l *lane) switchesToGzip(b *batch) bool {
+func (l *lane) switchesToGzip(b *producerBatch) bool {
 	if b.gzip {
 		return false
 	}
@@ -40,14 +40,14 @@ func (l *lane) switchesToGzip(b *batch) bool {
 }
 
 // showsGzipRefused reports whether the answer to a batch means that its topic takes no compressed ones.
-func (b *batch) showsGzipRefused(code int16) bool {
+func (b *producerBatch) showsGzipRefused(code int16) bool {
 	// With compression.type=uncompressed, the broker applies the limit again after it has unpacked the batch.
 	unpacked := code == wire.CodeMessageTooLarge && b.encoded <= b.l.t.limit
 	return b.gzip && (unpacked || code == wire.CodeUnsupportedFormat || code == wire.CodeUnsupportedCompression)
 }
 
 // compressorsFor returns those that encode a batch.
-func (s *Sink) compressorsFor(b *batch) *wire.Compressors {
+func (s *Sink) compressorsFor(b *producerBatch) *wire.Compressors {
 	if b.gzip {
 		return wire.SharedCompressors("gzip")
 	}

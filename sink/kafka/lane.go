@@ -19,27 +19,27 @@ type topic struct {
 	batchBytes int         // how large batches of several messages are made, before compression
 	state      *topicState // sequenced delivery: its counters
 	compacted  atomic.Bool
-	written    atomic.Bool // a message was confirmed since the topic was last found empty
-	confirmed  []mark      // at_least_once, by partition: the last message that a broker has acknowledged
+	written    atomic.Bool  // a message was confirmed since the topic was last found empty
+	confirmed  []messageSeq // at_least_once, by partition: the last message that a broker has acknowledged
 
 	learnedLimit int // just below the smallest uncompressed message that the broker has rejected; 0: none
 	refusesGzip  bool
 }
 
-// mark is the number of a message; the zero value comes before all.
-type mark struct {
+// messageSeq is a message's sequence and sub-index; the zero value comes before all.
+type messageSeq struct {
 	sequence int64
 	sub      uint16
 	set      bool
 }
 
-// covers says whether m comes no later than the message that k marks.
-func (k mark) covers(m *sink.Message) bool {
+// covers says whether m comes no later than k.
+func (k messageSeq) covers(m *sink.Message) bool {
 	return k.set && (m.Sequence < k.sequence || m.Sequence == k.sequence && m.SubIndex <= k.sub)
 }
 
-// less orders marks; the zero value comes before all.
-func (k mark) less(o mark) bool {
+// less orders messages; the zero value comes before all.
+func (k messageSeq) less(o messageSeq) bool {
 	switch {
 	case !k.set || !o.set:
 		return o.set && !k.set
@@ -61,10 +61,10 @@ type lane struct {
 	partition int32
 
 	queue       queue.Queue[wire.Entry]
-	queuedBytes int64    // payload
-	retry       []*batch // by number
-	inflight    int      // batches in flight
-	number      int64    // of the next message in this lane and session, from 0
+	queuedBytes int64            // payload
+	retry       []*producerBatch // by number
+	inflight    int              // batches in flight
+	number      int64            // of the next message in this lane and session, from 0
 
 	// proven: the broker has acknowledged a batch since the session began or the last
 	// error. Before that, one batch alone: a broker without state for a producer
@@ -84,7 +84,7 @@ type lane struct {
 	sentAt   time.Time // of the latest batch
 	err      error     // why retry is not empty
 
-	seq *sequence // sequenced delivery; else nil
+	seq *laneSync // sequenced delivery; else nil
 
 	// Transactional delivery: part of the open transaction, and known to be so at the coordinator. first is the offset
 	// of the transaction's first batch here, -1 while there is none.
@@ -93,14 +93,14 @@ type lane struct {
 
 	// stored: up to there the messages were acknowledged in sessions before this one, of which this one gets what follows the
 	// bridge's acknowledgement once more. One message that cannot be sent would else have all around it stored again and again.
-	stored mark
+	stored messageSeq
 
 	confirmedUpTo int64 // the number after the newest confirmed message
 }
 
-// batch is a run of messages with consecutive numbers. It keeps its messages and
+// producerBatch is a run of messages with consecutive numbers. It keeps its messages and
 // its time, so that a retry sends the same bytes.
-type batch struct {
+type producerBatch struct {
 	l       *lane
 	first   int64 // number of the first message
 	entries []wire.Entry
@@ -120,12 +120,12 @@ type batch struct {
 }
 
 // size returns the most bytes that the batch can take.
-func (b *batch) size() int { return wire.MaxBatchLen(b.entries) }
+func (b *producerBatch) size() int { return wire.MaxBatchLen(b.entries) }
 
 const maxSequence = 1<<31 - 1
 
-// sequence is the base sequence: message numbers modulo 2^31.
-func (b *batch) sequence() int32 { return int32((b.first - b.base) & maxSequence) }
+// kafkaSequence is the base sequence: message numbers modulo 2^31.
+func (b *producerBatch) kafkaSequence() int32 { return int32((b.first - b.base) & maxSequence) }
 
 // enqueue appends a message to the queue.
 func (l *lane) enqueue(e wire.Entry) {
@@ -186,7 +186,7 @@ func (l *lane) poke() {
 }
 
 // next takes the next batch off the lane, which is sendable.
-func (l *lane) next() *batch {
+func (l *lane) next() *producerBatch {
 	now := time.Now()
 	if l.inflight == 0 && now.Sub(l.sentAt) > l.ses.s.o.idleAfter {
 		l.proven = false // the broker may have expired the producer
@@ -204,7 +204,7 @@ func (l *lane) next() *batch {
 	return b
 }
 
-func (l *lane) takeBatch() *batch {
+func (l *lane) takeBatch() *producerBatch {
 	if len(l.retry) > 0 {
 		b := l.retry[0]
 		l.retry = slices.Delete(l.retry, 0, 1)
@@ -263,7 +263,7 @@ func (l *lane) drain(dst []wire.Entry) []wire.Entry {
 
 // putBack inserts an in-flight batch into retry by number, so that retries
 // never reorder messages (I4).
-func (l *lane) putBack(b *batch) {
+func (l *lane) putBack(b *producerBatch) {
 	i := len(l.retry)
 	for i > 0 && l.retry[i-1].first > b.first {
 		i--

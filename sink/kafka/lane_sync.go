@@ -12,13 +12,13 @@ import (
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
-// sequence is a lane's state in sequenced delivery, guarded by the session's mu.
+// laneSync is a lane's state in sequenced delivery, guarded by the session's mu.
 //
 // A message always has the same Kafka sequence, so the broker rejects or
 // deduplicates what it already has. A lane only needs to know where to resume.
 // It synchronizes with the partition before its first send, after an idle
 // period, on each new connection and after each error.
-type sequence struct {
+type laneSync struct {
 	c *partitionState
 
 	// Copied from c, so that publishing a message does not lock the tracker.
@@ -96,7 +96,7 @@ func disagrees(code int16) bool {
 
 // recordResponse updates the partition state with the response to a batch. An
 // error ends the session. Caller holds mu.
-func (l *lane) recordResponse(bt *batch, a *wire.ProduceResult) error {
+func (l *lane) recordResponse(bt *producerBatch, a *wire.ProduceResult) error {
 	if wire.RejectedBeforeAppend(a.Code) && !l.draining {
 		l.withState(func(p *partitionState) { p.reject(bt.first, bt.repeated, a.Code == wire.CodeOutOfOrder) })
 	}
@@ -114,7 +114,7 @@ func (l *lane) recordResponse(bt *batch, a *wire.ProduceResult) error {
 }
 
 // confirm records a stored batch. Caller holds mu.
-func (l *lane) confirm(bt *batch, offset int64) error {
+func (l *lane) confirm(bt *producerBatch, offset int64) error {
 	var ok, recreated bool
 	l.withState(func(p *partitionState) {
 		if recreated = l.ses.s.o.Topics.Recreate && offset == 0 && bt.first > p.base; recreated {

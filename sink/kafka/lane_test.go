@@ -19,7 +19,7 @@ func TestOneBatchAloneI4(t *testing.T) {
 		l := &lane{ses: ses, broker: b, t: &topic{name: "t"}}
 		synchronized := func() {
 			if sequenced {
-				l.seq = &sequence{on: b.pipe}
+				l.seq = &laneSync{on: b.pipe}
 			}
 		}
 		synchronized()
@@ -54,7 +54,7 @@ func TestOneBatchAloneI4(t *testing.T) {
 			continue
 		}
 		l.answered(false)
-		l.seq = &sequence{c: &partitionState{}, running: true} // as on a new connection, which is no error
+		l.seq = &laneSync{c: &partitionState{}, running: true} // as on a new connection, which is no error
 		ses.s.sequences, ses.s.o.Logger = &sequenceTracker{}, slog.New(slog.DiscardHandler)
 		l.release(b.pipe, false)
 		alone("once it is synchronized")

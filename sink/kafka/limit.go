@@ -52,7 +52,7 @@ func (s *Sink) mayPublish() bool {
 }
 
 // recordTooLarge returns the error for a batch of one message that has size bytes as sent.
-func (ses *session) recordTooLarge(bt *batch, size int) error {
+func (ses *session) recordTooLarge(bt *producerBatch, size int) error {
 	l, m := bt.l, bt.entries[0].Message
 	excess := &sink.Excess{Size: size, Rejects: atLeastAsLarge(l.id(), size, ses.s.compressorsFor(bt))}
 	limit := "max.message.bytes is unknown without the DescribeConfigs permission"

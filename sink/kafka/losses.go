@@ -32,7 +32,7 @@ const endsPatience = 10 * time.Second
 func (v clusterView) Confirmed(topic string) ownership.Confirmed { return v.s.confirmations.Of(topic) }
 
 // noteConfirmed records where the broker has stored a batch. Caller holds mu.
-func (l *lane) noteConfirmed(bt *batch, a *wire.ProduceResult) {
+func (l *lane) noteConfirmed(bt *producerBatch, a *wire.ProduceResult) {
 	s := l.ses.s
 	l.t.written.Store(true)
 	bt.offset = a.Offset
@@ -54,7 +54,7 @@ func (l *lane) noteConfirmed(bt *batch, a *wire.ProduceResult) {
 	}
 }
 
-func (s *Sink) addConfirmed(bt *batch) {
+func (s *Sink) addConfirmed(bt *producerBatch) {
 	first := bt.offset
 	if bt.l.seq != nil { // the broker may have recognized a batch of an earlier run
 		first = ownership.Unordered
@@ -63,7 +63,7 @@ func (s *Sink) addConfirmed(bt *batch) {
 }
 
 // reportOverwritten reports a batch that took the offsets of confirmed messages. The caller must not hold mu.
-func (ses *session) reportOverwritten(bt *batch) {
+func (ses *session) reportOverwritten(bt *producerBatch) {
 	if err := ses.s.reportLoss(ses.ctx, bt.l.t.name); err != nil {
 		ses.fail(err)
 		return
@@ -82,7 +82,7 @@ type sequenceGap struct {
 func (e *sequenceGap) Unwrap() error { return e.error }
 
 // markGap returns the error that a response ends the session with, as a *sequenceGap if it is one. Caller holds mu.
-func (l *lane) markGap(bt *batch, code int16, err error) error {
+func (l *lane) markGap(bt *producerBatch, code int16, err error) error {
 	followsConfirmed := bt.first > 0 && bt.first == l.confirmedUpTo
 	if l.ses.txn != nil && code == wire.CodeOutOfOrder && followsConfirmed {
 		return &sequenceGap{err, l.t.name}

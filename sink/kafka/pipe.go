@@ -36,8 +36,8 @@ type pipe struct {
 
 // request is one Produce request.
 type request struct {
-	batches []*batch
-	acked   []*batch // of batches, when the answer is taken in
+	batches []*producerBatch
+	acked   []*producerBatch // of batches, when the answer is taken in
 	size    int
 	corr    int32
 	at      time.Time

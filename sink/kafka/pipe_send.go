@@ -142,7 +142,7 @@ func (p *pipe) take() *request {
 	for _, bt := range r.batches {
 		bt.l.poke() // the rest of its queue can follow in the next request
 	}
-	slices.SortFunc(r.batches, func(x, y *batch) int {
+	slices.SortFunc(r.batches, func(x, y *producerBatch) int {
 		if x.l.t != y.l.t {
 			return strings.Compare(x.l.t.name, y.l.t.name)
 		}

@@ -118,7 +118,7 @@ func (e *encoder) encode(r *request, p *pipe) (*[]byte, error) {
 
 // compress encodes the batches on one goroutine per buffer, and returns parts of those buffers. A compressor
 // asks for room for its worst case, so a buffer per batch would hold several times the bytes of the request.
-func (e *encoder) compress(batches []*batch, buffers []*[]byte) ([][]byte, error) {
+func (e *encoder) compress(batches []*producerBatch, buffers []*[]byte) ([][]byte, error) {
 	out, errs := make([][]byte, len(batches)), make([]error, len(batches))
 	var next atomic.Int64
 	work := func(buf *[]byte) {
@@ -140,11 +140,11 @@ func (e *encoder) compress(batches []*batch, buffers []*[]byte) ([][]byte, error
 }
 
 // appendBatch is safe for concurrent use with different batches.
-func (e *encoder) appendBatch(dst []byte, bt *batch) ([]byte, error) {
+func (e *encoder) appendBatch(dst []byte, bt *producerBatch) ([]byte, error) {
 	ses := e.ses
 	params := wire.BatchParams{
 		ProducerID: ses.producerID, // does not change while a batch is in flight
-		Epoch:      ses.epoch, Sequence: bt.sequence(), Time: bt.time, Transactional: ses.txn != nil,
+		Epoch:      ses.epoch, Sequence: bt.kafkaSequence(), Time: bt.time, Transactional: ses.txn != nil,
 	}
 	return ses.s.compressorsFor(bt).AppendBatch(dst, params, bt.entries)
 }

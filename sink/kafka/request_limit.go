@@ -102,7 +102,7 @@ func (b *broker) noteCut(oldest *request, err error) error {
 func (l *lane) batchLimit() int { return min(l.t.batchBytes, l.broker.limit.bytes()) }
 
 // halve moves the second half of b's messages to a batch in retry. They keep their sequences.
-func (l *lane) halve(b *batch) {
+func (l *lane) halve(b *producerBatch) {
 	n := len(b.entries) / 2
 	rest := l.ses.newBatch(l)
 	rest.first = b.first + int64(n)
@@ -117,7 +117,7 @@ func (l *lane) halve(b *batch) {
 // The broker may have stored the whole batch before the connection ended. It then
 // rejects the first part as out of order, so nothing is duplicated. A sequenced
 // lane resolves that by searching the partition, and the others by rejoin.
-func (l *lane) fit(b *batch) {
+func (l *lane) fit(b *producerBatch) {
 	for len(b.entries) > 1 && b.size() > l.broker.limit.bytes() {
 		if l.seq == nil && b.rejoins < maxRejoins {
 			b.wholes = append(b.wholes, len(b.entries))
@@ -128,7 +128,7 @@ func (l *lane) fit(b *batch) {
 
 // rejoin undoes the last halving of fit, because a broker recognizes a duplicate
 // only with its original bounds. The other parts are at the head of retry.
-func (l *lane) rejoin(b *batch) {
+func (l *lane) rejoin(b *producerBatch) {
 	last := len(b.wholes) - 1
 	for len(b.entries) < b.wholes[last] && len(l.retry) > 0 {
 		b.entries = append(b.entries, l.retry[0].entries...)

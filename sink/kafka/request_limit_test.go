@@ -63,8 +63,8 @@ func TestMessageAboveTheRequestLimitIsNamed(t *testing.T) {
 func TestHalvedLimitExpires(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var limit requestLimit
-		b := &batch{entries: make([]wire.Entry, 100)}
-		limit.shrink(&request{batches: []*batch{b}}, defaults.KafkaBatchBytes)
+		b := &producerBatch{entries: make([]wire.Entry, 100)}
+		limit.shrink(&request{batches: []*producerBatch{b}}, defaults.KafkaBatchBytes)
 		halved := limit.bytes()
 		if time.Sleep(halvedFor); halved != b.size()/2 || limit.bytes() != maxBatchBytes {
 			t.Errorf("the limit is %d, and later %d", halved, limit.bytes())

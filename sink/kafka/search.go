@@ -129,16 +129,16 @@ func (q *search) evaluate(b *wire.BatchHeader) verdict {
 	v := verdict{count: n, offset: b.Last() + 1}
 	if n > q.count && b.Raw != nil {
 		var err error
-		if v.check, err = lastMark(b.Raw, n-1-int64(b.LastDelta)); err != nil {
+		if v.check, err = lastSeqHeaders(b.Raw, n-1-int64(b.LastDelta)); err != nil {
 			return verdict{outcome: unknowable, why: fmt.Sprintf("cannot decode the batch at offset %d: %v", b.Base, err)}
 		}
 	}
 	return v
 }
 
-// lastMark returns the seq and sub headers of the last record that remains in a
+// lastSeqHeaders returns the seq and sub headers of the last record that remains in a
 // batch. first is the number of the message that the batch started with.
-func lastMark(raw []byte, first int64) (replayCheck, error) {
+func lastSeqHeaders(raw []byte, first int64) (replayCheck, error) {
 	rec, ok, err := wire.LastRecord(raw)
 	if err != nil || !ok {
 		return replayCheck{}, err

@@ -561,7 +561,7 @@ func TestMorePartitions(t *testing.T) {
 	}
 }
 
-func TestLastMark(t *testing.T) {
+func TestLastSeqHeaders(t *testing.T) {
 	var f fates
 	msgs := numbered(&f, "shop", 1, 5, 40)
 	for i := range msgs {
@@ -576,7 +576,7 @@ func TestLastMark(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := lastMark(raw, 100)
+			got, err := lastSeqHeaders(raw, 100)
 			want := uint16(0)
 			if n%2 == 0 {
 				want = 3
@@ -586,7 +586,7 @@ func TestLastMark(t *testing.T) {
 			}
 			if n < 20 {
 				for cut := range raw {
-					lastMark(raw[:cut], 0) //nolint:errcheck // must not panic
+					lastSeqHeaders(raw[:cut], 0) //nolint:errcheck // must not panic
 				}
 			}
 		}
@@ -596,12 +596,12 @@ func TestLastMark(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := lastMark(raw, 0); got.ok || err != nil {
+	if got, err := lastSeqHeaders(raw, 0); got.ok || err != nil {
 		t.Errorf("without headers: %+v, %v", got, err)
 	}
 }
 
-func FuzzLastMark(f *testing.F) {
+func FuzzLastSeqHeaders(f *testing.F) {
 	raw, _, err := wire.AppendBatch(nil, wire.BatchParams{}, entriesOf(numbered(nil, "shop", 1, 0, 3)), mustCompressor(f, "none"), nil)
 	if err != nil {
 		f.Fatal(err)
@@ -609,7 +609,7 @@ func FuzzLastMark(f *testing.F) {
 	f.Add(raw)
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if len(raw) > 22 && raw[22]&7 == 0 { // uncompressed
-			lastMark(raw, 0) //nolint:errcheck // must not panic
+			lastSeqHeaders(raw, 0) //nolint:errcheck // must not panic
 		}
 	})
 }

@@ -40,7 +40,7 @@ type session struct {
 	brokers     map[int32]*broker
 	refresh     map[string]struct{} // topics whose leaders are to be looked up
 	idle        chan struct{}       // closed when msgs reaches 0; nil without waiters
-	free        []*batch
+	free        []*producerBatch
 	troubled    int   // lanes, brokers and manager with an error
 	lastErr     error // the youngest of those errors
 }
@@ -158,20 +158,20 @@ func notify(c chan struct{}) {
 }
 
 // newBatch returns an empty batch. Caller holds mu.
-func (ses *session) newBatch(l *lane) *batch {
+func (ses *session) newBatch(l *lane) *producerBatch {
 	if n := len(ses.free); n > 0 {
 		b := ses.free[n-1]
 		ses.free = ses.free[:n-1]
 		b.l = l
 		return b
 	}
-	return &batch{l: l}
+	return &producerBatch{l: l}
 }
 
 // recycle keeps a batch that is done for another use. Caller holds mu.
-func (ses *session) recycle(b *batch) {
+func (ses *session) recycle(b *producerBatch) {
 	clear(b.entries)
-	*b = batch{entries: b.entries[:0]}
+	*b = producerBatch{entries: b.entries[:0]}
 	if len(ses.free) < 256 && cap(b.entries) <= 1<<15 {
 		ses.free = append(ses.free, b)
 	}
@@ -193,7 +193,7 @@ func (ses *session) lane(t *topicLanes, partition int32) (*lane, error) {
 			l.stored, l.first = ses.txn.resume, -1
 		}
 		if ses.s.sequences != nil {
-			l.seq = &sequence{c: &t.t.state.partitions[partition]}
+			l.seq = &laneSync{c: &t.t.state.partitions[partition]}
 			l.withState(func(p *partitionState) { l.number, ses.recoveredAt = p.acked, ses.s.sequences.recoveredAt })
 		}
 		t.lanes[partition] = l

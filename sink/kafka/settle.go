@@ -10,7 +10,7 @@ import (
 
 // settle applies the broker's answer to a batch: it is acknowledged, or goes back
 // to its lane; then an error returned ends the session. Caller holds mu.
-func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal error) {
+func (ses *session) settle(bt *producerBatch, a *wire.ProduceResult) (acked bool, fatal error) {
 	l := bt.l
 	if l.seq != nil {
 		if err := l.recordResponse(bt, a); err != nil {
@@ -25,10 +25,10 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 		if l.first < 0 {
 			l.first = a.Offset
 		}
-		// The mark covers all earlier messages, so none of them may be in doubt.
+		// That sequence covers all earlier messages, so none of them may be in doubt.
 		if l.t.confirmed != nil && (len(l.retry) == 0 || l.retry[0].first > bt.first) {
 			m := bt.entries[len(bt.entries)-1].Message
-			l.t.confirmed[l.partition] = mark{m.Sequence, m.SubIndex, true}
+			l.t.confirmed[l.partition] = messageSeq{m.Sequence, m.SubIndex, true}
 		}
 		if l.err != nil && len(l.retry) == 0 {
 			l.trouble(nil)
@@ -74,7 +74,7 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 
 // acknowledged completes the messages of a batch that the broker has stored. In transactional
 // delivery, they must first be committed. The caller must not hold mu.
-func (ses *session) acknowledged(bt *batch) {
+func (ses *session) acknowledged(bt *producerBatch) {
 	if bt.overwrites {
 		ses.reportOverwritten(bt)
 	}
@@ -85,7 +85,7 @@ func (ses *session) acknowledged(bt *batch) {
 	ses.done(bt.entries, nil)
 }
 
-func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
+func (ses *session) answerError(bt *producerBatch, a *wire.ProduceResult) error {
 	err := fmt.Errorf("kafka: topic %s partition %d: %w", bt.l.t.name, bt.l.partition, &wire.Error{Code: a.Code, Message: string(a.Message)})
 	switch a.Code {
 	case wire.CodeNotEnoughReplicas, 20:
@@ -114,7 +114,7 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 
 // putBack returns an unacknowledged batch to its lane. After the session's end,
 // the caller of fail or giveBack fails it instead. Caller holds mu.
-func (ses *session) putBack(bt *batch, err error) {
+func (ses *session) putBack(bt *producerBatch, err error) {
 	l := bt.l
 	if l.seq != nil {
 		bt.time = 0 // keep the stored part; rebatch and restamp the rest
@@ -127,7 +127,7 @@ func (ses *session) putBack(bt *batch, err error) {
 
 // tooLarge halves a batch that the broker refused for its size. The broker has
 // not counted its sequences, so the halves take them. Caller holds mu.
-func (ses *session) tooLarge(bt *batch) error {
+func (ses *session) tooLarge(bt *producerBatch) error {
 	l := bt.l
 	size := bt.encoded
 	l.answered(true)

@@ -179,7 +179,7 @@ func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*t
 	default:
 		t := &topic{name: name, partitions: int32(len(m.Partitions)), batchBytes: int(tc.o.BatchBytes)}
 		if tc.o.Delivery == AtLeastOnce {
-			t.confirmed = make([]mark, t.partitions)
+			t.confirmed = make([]messageSeq, t.partitions)
 		}
 		if tc.sequences != nil {
 			if err := tc.track(ctx, t); err != nil {

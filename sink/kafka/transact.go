@@ -30,8 +30,8 @@ type transactor struct {
 	closed sync.Once     // of co
 
 	// The rest is guarded by the session's mu.
-	resume mark // up to there everything is committed by sessions before this one
-	last   mark // of the youngest message accepted
+	resume messageSeq // up to there everything is committed by sessions before this one
+	last   messageSeq // of the youngest message accepted
 	cursor *lane
 
 	open    bool         // a Kafka transaction takes messages
@@ -40,7 +40,7 @@ type transactor struct {
 	started time.Time    // when its first message entered
 	left    int          // messages in it that the brokers have not acknowledged
 	bytes   int64        // payload in it
-	entered mark         // the last message in it
+	entered messageSeq   // the last message in it
 	acked   []wire.Entry // acknowledged: done with the commit
 	members []*lane      // lanes in it
 	joining []*lane      // those of them whose partition is not asked for yet
@@ -123,7 +123,7 @@ func (t *transactor) enter(l *lane, e wire.Entry) {
 	t.join(l)
 	t.left++
 	t.bytes += int64(e.Payload)
-	t.entered = mark{e.Message.Sequence, e.Message.SubIndex, true}
+	t.entered = messageSeq{e.Message.Sequence, e.Message.SubIndex, true}
 	l.enqueue(e)
 	if !l.listed {
 		l.poke()
@@ -243,7 +243,7 @@ func (t *transactor) claim() {
 
 // record sends the cursor record, which has no owner and is not counted. The
 // caller holds mu.
-func (t *transactor) record(m mark) {
+func (t *transactor) record(m messageSeq) {
 	t.left++
 	t.cursor.enqueue(wire.NewEntry(t.ses.s.commits.record(t.ses.s.o.cursorTopic(), m), 0))
 	if !t.cursor.listed {
@@ -254,7 +254,7 @@ func (t *transactor) record(m mark) {
 
 // holdUntilCommit keeps the messages of a stored batch, which the commit completes.
 // If the session has ended, no commit will come, so it fails them.
-func (t *transactor) holdUntilCommit(bt *batch) {
+func (t *transactor) holdUntilCommit(bt *producerBatch) {
 	ses := t.ses
 	ses.mu.Lock()
 	ended := ses.err
@@ -505,7 +505,7 @@ func (s *Sink) publishGrouped(ctx context.Context, ses *session, msgs []sink.Mes
 		return 0, err
 	}
 	n, err := s.publish(ctx, ses, msgs, func(_ *lane, m *sink.Message) (bool, error) {
-		t.last = mark{m.Sequence, m.SubIndex, true}
+		t.last = messageSeq{m.Sequence, m.SubIndex, true}
 		s.commits.accept(t.last)
 		return false, nil
 	})

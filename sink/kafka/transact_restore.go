@@ -24,7 +24,7 @@ func (s *Sink) Settled(ctx context.Context, state []byte) error {
 	if err != nil || !taken.found || taken.cursor.Generation < was.Generation {
 		return err
 	}
-	acked, committed := was.mark(), taken.cursor.mark()
+	acked, committed := was.messageSeq(), taken.cursor.messageSeq()
 	switch {
 	case taken.cursor.Generation > was.Generation:
 		return newerSeries(taken.cursor.Generation, was.Generation)
@@ -57,9 +57,9 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	} else if was, err = parseProducerState(state); err != nil && how != sink.Moved {
 		return false, invalidState(err)
 	}
-	acked, committed := was.mark(), mark{}
+	acked, committed := was.messageSeq(), messageSeq{}
 	if taken.found && taken.cursor.Generation == was.Generation {
-		committed = taken.cursor.mark()
+		committed = taken.cursor.messageSeq()
 	}
 	if committed.less(acked) && s.o.outlivesLostCommits() { // the session's takeover warns
 		committed = acked
@@ -85,7 +85,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	}
 	t.Generation = was.Generation
 	if why != "" {
-		fresh, acked, committed = true, mark{}, mark{}
+		fresh, acked, committed = true, messageSeq{}, messageSeq{}
 		t.Generation = max(was.Generation, taken.cursor.Generation) + 1
 		s.o.Logger.Info("kafka: new sequence generation", "reason", why, "generation", t.Generation, "transactional_id", s.o.transactionalID(), "cluster", cluster)
 	}
@@ -102,7 +102,7 @@ func newerSeries(there, saved int64) error {
 // has lost that. Later commits may be repeated then, in order, which leaves a mirror's rows as they are.
 func (o *Options) outlivesLostCommits() bool { return o.Mirror && o.OnLost != nil }
 
-func (s *Sink) cursorBehind(committed, acked mark) error {
+func (s *Sink) cursorBehind(committed, acked messageSeq) error {
 	return stopError(errcode.KafkaCommitLost, wire.PartitionID{Topic: s.o.cursorTopic(), Partition: 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),
 		"")
 }

@@ -43,12 +43,12 @@ func (ses *session) takeOver() error {
 	ct.mu.Lock()
 	series, highest := ct.state.Generation, ct.highest
 	ct.mu.Unlock()
-	var resume mark
+	var resume messageSeq
 	switch {
 	case taken.found && taken.cursor.Generation > series:
 		return newerSeries(taken.cursor.Generation, series)
 	case taken.found && taken.cursor.Generation == series:
-		resume = taken.cursor.mark()
+		resume = taken.cursor.messageSeq()
 	}
 	if resume.less(highest) {
 		if !s.o.outlivesLostCommits() {

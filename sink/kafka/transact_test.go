@@ -687,13 +687,13 @@ func TestTransactionalCheck(t *testing.T) {
 func FuzzCursorRecord(f *testing.F) {
 	y := newCommitTracker()
 	y.state.Generation = 3
-	m := y.record("cursor", mark{7, 1, true})
+	m := y.record("cursor", messageSeq{7, 1, true})
 	raw, _, err := wire.AppendBatch(nil, wire.BatchParams{Transactional: true}, []wire.Entry{wire.NewEntry(m, 0)}, mustCompressor(f, "none"), nil)
 	if err != nil {
 		f.Fatal(err)
 	}
 	last, found, err := wire.LastRecord(raw)
-	if rec, e := parseCursor(last.Value); err != nil || e != nil || !found || string(last.Key) != "cursor" || rec.mark() != (mark{7, 1, true}) || rec.Generation != 3 || rec.Owner != y.owner {
+	if rec, e := parseCursor(last.Value); err != nil || e != nil || !found || string(last.Key) != "cursor" || rec.messageSeq() != (messageSeq{7, 1, true}) || rec.Generation != 3 || rec.Owner != y.owner {
 		f.Fatalf("%+v %t %v", last, found, err)
 	}
 	f.Add(raw)

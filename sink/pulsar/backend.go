@@ -99,7 +99,7 @@ type receiver interface {
 type entry struct {
 	id   int64 // the broker's sequence id
 	m    *sink.Message
-	size int64 // payload bytes, as counted by the gate
+	size int64 // payload bytes, as counted by the limiter
 	wire int   // bytes of the entry that grow with the message; see wireSize
 
 	message any          // filled by the client's prepare

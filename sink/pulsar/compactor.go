@@ -150,7 +150,7 @@ func (c *compactor) readQuota(ctx context.Context, b *compactionBacklog) error {
 // measure returns the size of the backlog in the broker, and corrects the estimate.
 func (c *compactor) measure(ctx context.Context, b *compactionBacklog) (bytes int64, err error) {
 	began, added := time.Now(), b.added.Load()
-	_, inFlight := c.sink.gate.held()
+	_, inFlight := c.sink.limiter.held()
 	stats, err := c.sink.admin.stats(ctx, b.where)
 	if err != nil && !isStatus(err, http.StatusNotFound) {
 		return 0, err

@@ -57,7 +57,7 @@
 // # Goroutines
 //
 // A session owns a client, a watchdog, probes for outages and throttling, the loops of the
-// holder and its search for unused topics, the topic keeper, the compactor and the postponed checks of policies, the holder's concurrent releases, and one goroutine for each lane that is
+// hold manager and its search for unused topics, the topic subscriber, the compactor and the postponed checks of policies, the hold manager's concurrent releases, and one goroutine for each lane that is
 // opening or waiting. The first error ends the session, and Reset
 // starts a new one. Close waits for all goroutines. Errors and logs never contain
 // message keys or values.

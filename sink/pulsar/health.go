@@ -22,7 +22,7 @@ const (
 // Status implements sink.Sink.
 func (s *Sink) Status() sink.Status {
 	st := sink.Status{Retries: s.retries.Load()}
-	st.InFlight, st.Bytes = s.gate.held()
+	st.InFlight, st.Bytes = s.limiter.held()
 	st.Throttled = s.throttle.active()
 	st.ThrottledFor = time.Duration(s.throttle.total.Load())
 	s.mu.Lock()

@@ -96,8 +96,8 @@ func (p *heldPartition) due(now time.Time, limit backlogLimit) (m holdMark, ok b
 	return m, ok
 }
 
-// holder manages wire.HoldSubscription on a sink's partitions.
-type holder struct {
+// holdManager manages wire.HoldSubscription on a sink's partitions.
+type holdManager struct {
 	opt    *Options
 	client *wire.Client
 	admin  *admin        // may be nil
@@ -117,7 +117,7 @@ type holder struct {
 }
 
 // partition returns the account of a partition, or nil if the sink has never held messages.
-func (h *holder) partition(name string) *heldPartition {
+func (h *holdManager) partition(name string) *heldPartition {
 	if !h.used.Load() {
 		return nil
 	}
@@ -129,14 +129,14 @@ func (h *holder) partition(name string) *heldPartition {
 	return h.partitions[name]
 }
 
-func (h *holder) all() map[string]*heldPartition {
+func (h *holdManager) all() map[string]*heldPartition {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return maps.Clone(h.partitions)
 }
 
 // inherit manages a partition of an earlier run, which may have left messages in it.
-func (h *holder) inherit(name string, mayHold bool) {
+func (h *holdManager) inherit(name string, mayHold bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.partitions[name] == nil {
@@ -145,14 +145,14 @@ func (h *holder) inherit(name string, mayHold bool) {
 }
 
 // abandon stops managing a partition. p.mu is held.
-func (h *holder) abandon(name string, p *heldPartition) {
+func (h *holdManager) abandon(name string, p *heldPartition) {
 	p.ended = true
 	p.inherited = false
 	h.tracker.setHeld(name, false)
 }
 
 // manage is like partition, but also returns an account if the partition must be kept alive.
-func (h *holder) manage(ctx context.Context, name string) (*heldPartition, error) {
+func (h *holdManager) manage(ctx context.Context, name string) (*heldPartition, error) {
 	keep, err := h.keepsOnly(ctx, name)
 	// A transient sink has no state that would tell of an earlier run's subscription.
 	mayHaveKept := h.opt.Transient && h.opt.ListTopics != nil
@@ -162,7 +162,7 @@ func (h *holder) manage(ctx context.Context, name string) (*heldPartition, error
 	return h.partition(name), err
 }
 
-func (h *holder) keepsOnly(ctx context.Context, name string) (bool, error) {
+func (h *holdManager) keepsOnly(ctx context.Context, name string) (bool, error) {
 	if h.opt.Hold != nil {
 		return false, nil
 	}
@@ -171,7 +171,7 @@ func (h *holder) keepsOnly(ctx context.Context, name string) (bool, error) {
 
 // prepare creates the subscription of an existing partition, or deletes it if it is
 // no longer needed. A lane calls it before its first message.
-func (h *holder) prepare(ctx context.Context, name string) error {
+func (h *holdManager) prepare(ctx context.Context, name string) error {
 	p, err := h.manage(ctx, name)
 	if p == nil || err != nil {
 		return err
@@ -200,7 +200,7 @@ func (h *holder) prepare(ctx context.Context, name string) error {
 
 // resume prepares a partition that has no lane yet. It creates a subscription only to keep
 // the topic alive or to restore a lost one, because the topic may belong to another producer by now.
-func (h *holder) resume(ctx context.Context, name string, p *heldPartition) error {
+func (h *holdManager) resume(ctx context.Context, name string, p *heldPartition) error {
 	keep, err := h.mustKeep(ctx, namespaceOf(name))
 	if err != nil {
 		return err
@@ -227,7 +227,7 @@ func (h *holder) resume(ctx context.Context, name string, p *heldPartition) erro
 	return err
 }
 
-func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartition) (err error) {
+func (h *holdManager) prepareLocked(ctx context.Context, name string, p *heldPartition) (err error) {
 	p.keepOnly, err = h.keepsOnly(ctx, name)
 	if err != nil {
 		return err
@@ -266,7 +266,7 @@ func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartitio
 }
 
 // applyQuota lowers a partition's limits to half of a backlog quota that the sink can read.
-func (h *holder) applyQuota(ctx context.Context, name string, p *heldPartition) {
+func (h *holdManager) applyQuota(ctx context.Context, name string, p *heldPartition) {
 	if h.admin == nil {
 		return
 	}
@@ -284,14 +284,14 @@ func (h *holder) applyQuota(ctx context.Context, name string, p *heldPartition) 
 }
 
 // quotaFull makes the next tick release a partition's messages.
-func (h *holder) quotaFull(ctx context.Context, name string) {
+func (h *holdManager) quotaFull(ctx context.Context, name string) {
 	if p, _ := h.manage(ctx, name); p != nil { // the next refusal tries again
 		p.blocked.Store(true)
 	}
 }
 
 // run releases messages until ctx ends.
-func (h *holder) run(ctx context.Context) {
+func (h *holdManager) run(ctx context.Context) {
 	for retry.Sleep(ctx, holdTick) == nil {
 		var releases errgroup.Group
 		releases.SetLimit(maxConcurrentReleases)
@@ -303,7 +303,7 @@ func (h *holder) run(ctx context.Context) {
 }
 
 // tick releases a partition's due messages, unless it is busy or has failed recently.
-func (h *holder) tick(ctx context.Context, name string, p *heldPartition) {
+func (h *holdManager) tick(ctx context.Context, name string, p *heldPartition) {
 	if ctx.Err() != nil || !p.mu.TryLock() {
 		return
 	}
@@ -316,7 +316,7 @@ func (h *holder) tick(ctx context.Context, name string, p *heldPartition) {
 	}
 }
 
-func (h *holder) release(ctx context.Context, name string, p *heldPartition, now time.Time) error {
+func (h *holdManager) release(ctx context.Context, name string, p *heldPartition, now time.Time) error {
 	if !p.ready && !p.ended {
 		if err := h.resume(ctx, name, p); err != nil {
 			return err
@@ -354,7 +354,7 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 }
 
 // empty releases the messages of a subscription that only keeps its topic alive.
-func (h *holder) empty(ctx context.Context, name string, p *heldPartition, now time.Time) error {
+func (h *holdManager) empty(ctx context.Context, name string, p *heldPartition, now time.Time) error {
 	published := p.published.Load()
 	blocked := p.blocked.Swap(false)
 	tooOld := published > p.released && now.Sub(p.emptiedAt) > keepInterval
@@ -373,7 +373,7 @@ func (h *holder) empty(ctx context.Context, name string, p *heldPartition, now t
 // fillsQuota reports whether releasing messages may free a full quota, which counts
 // only the slowest subscription. The broker's refusal outlasts a consumer's backlog,
 // so that consumer remains the cause for a while.
-func (h *holder) fillsQuota(ctx context.Context, name string, p *heldPartition, now time.Time) bool {
+func (h *holdManager) fillsQuota(ctx context.Context, name string, p *heldPartition, now time.Time) bool {
 	if h.admin == nil {
 		return true
 	}
@@ -390,7 +390,7 @@ func (h *holder) fillsQuota(ctx context.Context, name string, p *heldPartition, 
 
 // releaseAll frees a full backlog quota. It lowers the limits to half of what was
 // held, so that the quota is not reached again.
-func (h *holder) releaseAll(ctx context.Context, name string, p *heldPartition, now time.Time) error {
+func (h *holdManager) releaseAll(ctx context.Context, name string, p *heldPartition, now time.Time) error {
 	published := p.published.Load()
 	unread, err := h.holdsUnreadSnapshot(ctx, name, p, now)
 	if unread {

@@ -96,11 +96,11 @@ func TestHoldKeepsASnapshotAcrossRestarts(t *testing.T) {
 	o.Hold = &config.PulsarHold{Time: config.Duration(time.Hour), Bytes: 1 << 10}
 	o.OnReleased = func(context.Context, string, string) error { released++; return nil }
 	release := func(s *Sink, quotaFull bool) {
-		p := s.holder.partition(topic.full)
+		p := s.holds.partition(topic.full)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.blocked.Store(quotaFull)
-		must(t, s.holder.release(within(t), topic.full, p, time.Now()))
+		must(t, s.holds.release(within(t), topic.full, p, time.Now()))
 	}
 	s := resume(t, o, nil)
 	rows := sinktest.Messages(sinktest.NewRecorder(nil), topic.full, 0, 1, 100)
@@ -173,11 +173,11 @@ func TestHoldOutlastsAConsumersBacklog(t *testing.T) {
 	s := open(t, o)
 	send(t, s, topic.full, 1, 10)
 	quotaFull := func(at time.Time) {
-		p := s.holder.partition(topic.full)
+		p := s.holds.partition(topic.full)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.blocked.Store(true)
-		must(t, s.holder.release(within(t), topic.full, p, at))
+		must(t, s.holds.release(within(t), topic.full, p, at))
 	}
 	if quotaFull(time.Now()); heldEntries(t, b, topic) == 0 {
 		t.Fatal("the messages were released, although the consumer keeps them in the backlog")

@@ -19,7 +19,7 @@ import (
 func (o *Options) holdsSnapshots() bool { return o.Hold != nil && !o.wantsCompaction() }
 
 // dueMark returns the mark up to which a partition's messages are to be released. p.mu is held.
-func (h *holder) dueMark(ctx context.Context, name string, p *heldPartition, now time.Time) (m holdMark, due bool, err error) {
+func (h *holdManager) dueMark(ctx context.Context, name string, p *heldPartition, now time.Time) (m holdMark, due bool, err error) {
 	usual := backlogLimit{Time: p.limit.Time, Bytes: min(p.limit.Bytes, int64(h.opt.Hold.Bytes))}
 	if m, due = p.due(now, usual); !due {
 		return m, false, nil
@@ -37,7 +37,7 @@ func (h *holder) dueMark(ctx context.Context, name string, p *heldPartition, now
 
 // holdsUnreadSnapshot reports whether a partition has snapshot rows that are younger than
 // hold.time, and no other subscription. p.mu is held.
-func (h *holder) holdsUnreadSnapshot(ctx context.Context, name string, p *heldPartition, now time.Time) (bool, error) {
+func (h *holdManager) holdsUnreadSnapshot(ctx context.Context, name string, p *heldPartition, now time.Time) (bool, error) {
 	state := h.tracker.partition(name)
 	at := state.snapshotAt.Load()
 	if now.Sub(time.Unix(at, 0)) >= h.opt.Hold.Time.Value() {
@@ -61,7 +61,7 @@ func (h *holder) holdsUnreadSnapshot(ctx context.Context, name string, p *heldPa
 }
 
 // reportRelease precedes the early release of a snapshot. It reports each row at most once.
-func (h *holder) reportRelease(ctx context.Context, name, reason string) error {
+func (h *holdManager) reportRelease(ctx context.Context, name, reason string) error {
 	state := h.tracker.partition(name)
 	at := state.snapshotAt.Load()
 	if h.opt.OnReleased != nil {
@@ -74,7 +74,7 @@ func (h *holder) reportRelease(ctx context.Context, name, reason string) error {
 }
 
 // publishedName returns the topic of a partition as messages name it, or else its full name.
-func (h *holder) publishedName(ctx context.Context, partition string) string {
+func (h *holdManager) publishedName(ctx context.Context, partition string) string {
 	topic := topicOf(partition)
 	if h.opt.ListTopics == nil {
 		return topic.full

@@ -46,7 +46,7 @@ func TestUnreadSnapshotOutlastsTheDefaultBytes(t *testing.T) {
 				reported = append(reported, topic)
 				return c.failure
 			}
-			h := &holder{opt: o, tracker: newTracker()}
+			h := &holdManager{opt: o, tracker: newTracker()}
 			if c.stats != "" {
 				server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, c.stats) }))
 				defer server.Close()

@@ -11,7 +11,7 @@ import (
 
 // An operator may delete the hold's subscription. With subscriptionExpirationTime, the broker
 // does so too once no consumer has joined it for that time, however many messages arrive. Nothing
-// fails afterwards, and the broker deletes each later message unread. So the holder visits
+// fails afterwards, and the broker deletes each later message unread. So the hold manager visits
 // each subscription. That resets the broker's clock, or else reveals the loss and ends it.
 const (
 	visitInterval     = 5 * time.Minute
@@ -29,7 +29,7 @@ type knownExpiry struct {
 }
 
 // visitIfDue keeps the subscription of a ready partition, or restores it. p.mu is held.
-func (h *holder) visitIfDue(ctx context.Context, name string, p *heldPartition, now time.Time) error {
+func (h *holdManager) visitIfDue(ctx context.Context, name string, p *heldPartition, now time.Time) error {
 	if now.Sub(p.visitedAt) < shortestExpiry/visitsPerExpiry {
 		return nil
 	}
@@ -62,7 +62,7 @@ func (p *heldPartition) visitPause(expiry time.Duration) time.Duration {
 }
 
 // expiry returns 0 if the namespace has none, or the sink cannot read it.
-func (h *holder) expiry(ctx context.Context, namespace string, now time.Time) time.Duration {
+func (h *holdManager) expiry(ctx context.Context, namespace string, now time.Time) time.Duration {
 	if h.admin == nil {
 		return 0
 	}
@@ -80,7 +80,7 @@ func (h *holder) expiry(ctx context.Context, namespace string, now time.Time) ti
 }
 
 // restore creates a subscription that should exist, unless it is found. p.mu is held.
-func (h *holder) restore(ctx context.Context, name string, p *heldPartition) (found bool, err error) {
+func (h *holdManager) restore(ctx context.Context, name string, p *heldPartition) (found bool, err error) {
 	found, err = h.client.HasSubscription(ctx, name, wire.HoldSubscription)
 	if isRefused(err) { // only the probe may be forbidden; the caller's own subscribing shows that
 		return true, nil
@@ -93,7 +93,7 @@ func (h *holder) restore(ctx context.Context, name string, p *heldPartition) (fo
 
 // replace creates a subscription that is gone. It first reports the messages that the broker may
 // have deleted, because a new subscription hides the loss. p.mu is held.
-func (h *holder) replace(ctx context.Context, name string, p *heldPartition) error {
+func (h *holdManager) replace(ctx context.Context, name string, p *heldPartition) error {
 	published := p.published.Load()
 	if published > p.released || p.inherited {
 		if err := h.reportGone(ctx, name); err != nil {
@@ -120,7 +120,7 @@ func (p *heldPartition) holdNothingOf(published int64) {
 }
 
 // forget notes that a partition has lost its messages.
-func (h *holder) forget(name string) {
+func (h *holdManager) forget(name string) {
 	h.mu.Lock()
 	p := h.partitions[name]
 	h.mu.Unlock()
@@ -132,7 +132,7 @@ func (h *holder) forget(name string) {
 }
 
 // forgetTopic is forget for a deleted topic, whose loss gets a record of its own.
-func (h *holder) forgetTopic(topic topicName, partitions int32) {
+func (h *holdManager) forgetTopic(topic topicName, partitions int32) {
 	h.forget(topic.full)
 	for i := range partitions {
 		h.forget(topic.partition(i))
@@ -140,7 +140,7 @@ func (h *holder) forgetTopic(topic topicName, partitions int32) {
 }
 
 // subscribeAfterProbe waits for the broker to remove the reader of HasSubscription, which has the same name.
-func (h *holder) subscribeAfterProbe(ctx context.Context, name string) error {
+func (h *holdManager) subscribeAfterProbe(ctx context.Context, name string) error {
 	const attempts = 10
 	for attempt := 1; ; attempt++ {
 		err := h.client.Touch(ctx, name)
@@ -154,7 +154,7 @@ func (h *holder) subscribeAfterProbe(ctx context.Context, name string) error {
 }
 
 // reportGone does nothing if compaction keeps the rows, which has a subscription of its own.
-func (h *holder) reportGone(ctx context.Context, name string) error {
+func (h *holdManager) reportGone(ctx context.Context, name string) error {
 	if h.opt.OnHoldLost == nil || h.opt.wantsCompaction() {
 		return nil
 	}
@@ -163,7 +163,7 @@ func (h *holder) reportGone(ctx context.Context, name string) error {
 
 // restoreInherited restores the missing subscription of a partition in which an earlier run may have held
 // messages. It leaves a topic that the sink no longer uses, which has lost it on purpose. p.mu is held.
-func (h *holder) restoreInherited(ctx context.Context, name string, p *heldPartition) (restored bool, err error) {
+func (h *holdManager) restoreInherited(ctx context.Context, name string, p *heldPartition) (restored bool, err error) {
 	if h.opt.ListTopics == nil {
 		return false, nil
 	}

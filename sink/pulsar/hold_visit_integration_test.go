@@ -30,11 +30,11 @@ func TestDeletedHoldReturns(t *testing.T) {
 		rest(t, b, http.MethodDelete, topic.path()+"/subscription/"+wire.HoldSubscription+"?force=true", "")
 	}
 	visit := func(s *Sink) {
-		p := s.holder.partition(topic.full)
+		p := s.holds.partition(topic.full)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.visitedAt = time.Now().Add(-2 * idleVisitInterval)
-		must(t, s.holder.release(within(t), topic.full, p, time.Now()))
+		must(t, s.holds.release(within(t), topic.full, p, time.Now()))
 	}
 	expect := func(when string, held int, reported int64) {
 		t.Helper()

@@ -89,7 +89,7 @@ func (l *lane) tryOpen() error {
 	}
 	if err != nil {
 		if isQuotaFull(err.Error() + n.backend.lastError()) {
-			s.holder.quotaFull(n.ctx, where)
+			s.holds.quotaFull(n.ctx, where)
 			s.compactor.quotaFull(where)
 			err = s.explainQuota(where, explain("cannot open topic "+where, err, n.backend.lastError()))
 		}
@@ -104,14 +104,14 @@ func (l *lane) tryOpen() error {
 		err = s.reportEmptied(n.ctx, l.topic, where)
 	}
 	if err == nil && r.emptied {
-		s.holder.forget(where)                                            // that loss has its own record
+		s.holds.forget(where)                                             // that loss has its own record
 		err = s.postpone(info.name, s.enableCompaction(n.ctx, info.name)) // its policies were deleted too
 	}
 	if t := s.keyless.find(info.name); err == nil && t != nil {
 		err = s.settle(n.ctx, t, true)
 	}
 	if err == nil {
-		err = s.holder.prepare(n.ctx, where)
+		err = s.holds.prepare(n.ctx, where)
 	}
 	if err == nil {
 		err = l.attach(prod, where, policy, r)
@@ -161,7 +161,7 @@ func (l *lane) attach(prod producer, where string, policy int, r recovery) error
 	}
 	l.prod, l.where, l.policy, l.state, l.recovery = prod, where, policy, state, r
 	l.suspect, l.known, l.active = state.suspect.Load(), confirmed, false
-	l.schemas, l.held = schemaVersions{}, l.s.sink.holder.partition(where)
+	l.schemas, l.held = schemaVersions{}, l.s.sink.holds.partition(where)
 	l.s.producers.Add(1)
 	return nil
 }

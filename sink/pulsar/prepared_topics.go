@@ -113,14 +113,14 @@ func (s *Sink) mustKeep(ctx context.Context, namespace string) (bool, error) {
 	return keep.(bool), nil
 }
 
-// topicKeeper subscribes to the prepared topics that have no message yet. A lane does so for its own.
-type topicKeeper struct {
+// topicSubscriber subscribes to the prepared topics that have no message yet. A lane does so for its own.
+type topicSubscriber struct {
 	sink *Sink
 	done map[topicName]bool
 }
 
 // run returns when ctx ends, or if the sink can create all its topics.
-func (k topicKeeper) run(ctx context.Context) {
+func (k topicSubscriber) run(ctx context.Context) {
 	if k.sink.opt.ListTopics == nil || k.sink.opt.Transient { // the latter shares the options of another sink
 		return
 	}
@@ -153,7 +153,7 @@ func (k topicKeeper) run(ctx context.Context) {
 	}
 }
 
-func (k topicKeeper) keep(ctx context.Context, name topicName) error {
+func (k topicSubscriber) keep(ctx context.Context, name topicName) error {
 	client := k.sink.marker.client
 	count, err := client.ExistingPartitions(ctx, name.full)
 	if err != nil {
@@ -164,7 +164,7 @@ func (k topicKeeper) keep(ctx context.Context, name topicName) error {
 		return client.ReleaseAll(ctx, partitions[0])
 	}
 	for _, where := range partitions {
-		if _, err := k.sink.holder.manage(ctx, where); err != nil { // its next tick subscribes
+		if _, err := k.sink.holds.manage(ctx, where); err != nil { // its next tick subscribes
 			return err
 		}
 	}

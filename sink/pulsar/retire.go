@@ -42,7 +42,7 @@ func (s *Sink) ListHeld(ctx context.Context, state []byte, topics []string) ([]H
 	group.SetLimit(maxConcurrentRecounts)
 	for i, name := range sorted {
 		group.Go(func() (err error) {
-			held[i], err = s.holder.inspectTopic(ctx, name)
+			held[i], err = s.holds.inspectTopic(ctx, name)
 			return explain("cannot inspect the held messages of topic "+name.full, err, "")
 		})
 	}
@@ -50,7 +50,7 @@ func (s *Sink) ListHeld(ctx context.Context, state []byte, topics []string) ([]H
 	return slices.Concat(held...), err
 }
 
-func (h *holder) inspectTopic(ctx context.Context, name topicName) (all []Held, _ error) {
+func (h *holdManager) inspectTopic(ctx context.Context, name topicName) (all []Held, _ error) {
 	count, err := h.client.ExistingPartitions(ctx, name.full)
 	if isMissing(err) {
 		return nil, nil
@@ -70,7 +70,7 @@ func (h *holder) inspectTopic(ctx context.Context, name topicName) (all []Held, 
 }
 
 // inspect returns nil if the partition has no subscription to remove.
-func (h *holder) inspect(ctx context.Context, partition string) (*Held, error) {
+func (h *holdManager) inspect(ctx context.Context, partition string) (*Held, error) {
 	successor, err := h.successor(ctx, partition)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (h *holder) inspect(ctx context.Context, partition string) (*Held, error) {
 }
 
 // successor returns the name of another sink that published last to a partition, or "".
-func (h *holder) successor(ctx context.Context, partition string) (last string, err error) {
+func (h *holdManager) successor(ctx context.Context, partition string) (last string, err error) {
 	_, err = h.client.Scan(ctx, partition, wire.From{Entries: 1}, func(e *wire.Stored) error {
 		last = string(e.Producer)
 		return nil
@@ -109,7 +109,7 @@ func (s *Sink) EndHolds(ctx context.Context, held []Held) error {
 			continue
 		}
 		group.Go(func() error {
-			err := s.holder.client.EndHold(ctx, h.Partition)
+			err := s.holds.client.EndHold(ctx, h.Partition)
 			if isMissing(err) {
 				return nil
 			}

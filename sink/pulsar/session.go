@@ -79,9 +79,9 @@ func (s *Sink) newSession(previous <-chan struct{}) (*session, error) {
 	n.wg.Go(n.watch)
 	n.wg.Go(n.probeBroker)
 	n.wg.Go(n.watchThrottle)
-	n.wg.Go(func() { topicKeeper{s, map[topicName]bool{}}.run(ctx) })
-	n.wg.Go(func() { s.holder.run(ctx) })
-	n.wg.Go(func() { s.holder.endUnused(ctx) })
+	n.wg.Go(func() { topicSubscriber{s, map[topicName]bool{}}.run(ctx) })
+	n.wg.Go(func() { s.holds.run(ctx) })
+	n.wg.Go(func() { s.holds.endUnused(ctx) })
 	n.wg.Go(func() { s.compactor.run(ctx) })
 	if s.admin != nil {
 		n.wg.Go(func() { s.checkPostponed(ctx) })
@@ -166,7 +166,7 @@ func (n *session) end(ctx context.Context) {
 	n.refuse(sink.ErrReset)
 	n.cancel()
 	go n.free()
-	if msgs, _ := n.sink.gate.held(); msgs > 0 {
+	if msgs, _ := n.sink.limiter.held(); msgs > 0 {
 		// A producer that closes in order gets the receipts of what the broker has.
 		select {
 		case <-n.gone:
@@ -178,7 +178,7 @@ func (n *session) end(ctx context.Context) {
 		l.abandon(sink.ErrReset)
 	}
 	// Only running completions remain, and owners do not block.
-	_ = n.sink.gate.wait(context.Background())
+	_ = n.sink.limiter.wait(context.Background())
 }
 
 // free closes producers and client once no goroutine of ours uses them.

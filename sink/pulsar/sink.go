@@ -26,11 +26,11 @@ type Sink struct {
 	opt     Options
 	connect func() (backend, error)
 	admin   *admin // nil without AdminURL
-	gate    gate
+	limiter inFlightLimiter
 	tracker *tracker
 	marker  markerClient
 	claims  claimCache
-	holder  holder
+	holds   holdManager
 
 	compactor     compactor
 	keyless       keylessTopics
@@ -89,7 +89,7 @@ func New(o Options) (*Sink, error) {
 }
 
 func (s *Sink) start() error {
-	s.gate = gate{maxMsgs: s.opt.maxMessages, maxBytes: s.opt.Window}
+	s.limiter = inFlightLimiter{maxMsgs: s.opt.maxMessages, maxBytes: s.opt.Window}
 	s.topics, s.checked = map[string]*topicInfo{}, map[string]bool{}
 	s.tracker = newTracker()
 	s.problems = map[any]error{}
@@ -98,9 +98,9 @@ func (s *Sink) start() error {
 	if s.marker.client, err = s.opt.wireClient(); err != nil {
 		return err
 	}
-	s.holder = holder{opt: &s.opt, client: s.marker.client, admin: s.admin, tries: &s.tries, mustKeep: s.mustKeep, tracker: s.tracker, partitions: map[string]*heldPartition{}}
-	s.holder.expiries = map[string]knownExpiry{}
-	s.holder.used.Store(s.opt.Hold != nil)
+	s.holds = holdManager{opt: &s.opt, client: s.marker.client, admin: s.admin, tries: &s.tries, mustKeep: s.mustKeep, tracker: s.tracker, partitions: map[string]*heldPartition{}}
+	s.holds.expiries = map[string]knownExpiry{}
+	s.holds.used.Store(s.opt.Hold != nil)
 	s.compactor.sink = s
 	s.keyless.topics = map[topicName]*keylessTopic{}
 	s.current, err = s.newSession(nil)
@@ -158,7 +158,7 @@ func (s *Sink) accept(ctx context.Context, n *session, m *sink.Message) error {
 		return err
 	}
 	size := int64(m.Size())
-	if err := s.gate.enter(ctx, n.ended, size); err != nil {
+	if err := s.limiter.enter(ctx, n.ended, size); err != nil {
 		if err == errEnded {
 			return n.refuse(err)
 		}
@@ -172,7 +172,7 @@ func (s *Sink) accept(ctx context.Context, n *session, m *sink.Message) error {
 	e.id, e.m, e.size, e.wire = id, m, size, wire
 	n.backend.prepare(e)
 	if err := l.push(e); err != nil {
-		s.gate.leave(size)
+		s.limiter.leave(size)
 		return err
 	}
 	return nil
@@ -213,11 +213,11 @@ func (s *Sink) done(e *entry, err error) {
 	m := e.m
 	e.m = nil
 	m.Done(err)
-	s.gate.leave(e.size) // after Done: an empty gate means that no completion is under way
+	s.limiter.leave(e.size) // after Done: an empty limiter means that no completion is under way
 }
 
 // Flush implements sink.Sink.
-func (s *Sink) Flush(ctx context.Context) error { return s.gate.wait(ctx) }
+func (s *Sink) Flush(ctx context.Context) error { return s.limiter.wait(ctx) }
 
 // Reset implements sink.Sink. It waits up to two seconds for receipts and fails
 // the remaining messages with sink.ErrReset.

@@ -224,7 +224,7 @@ func (s *Sink) Acknowledge(int64) {}
 func (s *Sink) Notes() int64 { return s.tracker.suspects.Load() }
 
 // AppendState implements sink.Broker.
-func (s *Sink) AppendState(dst []byte) []byte { return s.tracker.append(dst, s.holder.used.Load()) }
+func (s *Sink) AppendState(dst []byte) []byte { return s.tracker.append(dst, s.holds.used.Load()) }
 
 // Restore implements sink.Broker. It does not wait for the broker: each
 // partition is recovered when it is opened. From now on, the sink probes the
@@ -253,14 +253,14 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 		s.used.Store(topicOf(name).full, true)
 	}
 	if err == nil && (saved.held || s.opt.Hold != nil) {
-		s.holder.used.Store(true)
+		s.holds.used.Store(true)
 		// The state has the time of the last message only for the whole sink.
 		sinceReceipt := time.Since(time.UnixMilli(saved.lastReceipt))
 		recent := s.opt.Hold != nil && sinceReceipt < s.opt.Hold.Time.Value()
 		mayHold := saved.held && recent && how != sink.Moved // a move may lead to another cluster
 		for name := range saved.confirmed {
 			s.tracker.setHeld(name, true)
-			s.holder.inherit(name, mayHold)
+			s.holds.inherit(name, mayHold)
 			if s.opt.holdsSnapshots() {
 				s.tracker.setSnapshotAt(s.tracker.partition(name), 0, saved.snapshots[name])
 			}

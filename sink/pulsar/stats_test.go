@@ -26,7 +26,7 @@ func TestFailedAdminRequestIsNoAnswer(t *testing.T) {
 	s.opt.OnRecreated = func(string) { recreated = true }
 	s.admin = newAdmin(&s.opt)
 	defer s.admin.close()
-	h := &holder{opt: &s.opt, admin: s.admin, tries: &s.tries}
+	h := &holdManager{opt: &s.opt, admin: s.admin, tries: &s.tries}
 	p := &heldPartition{ready: true, limit: backlogLimit{Bytes: 1000}}
 
 	for code, final := range map[int32]bool{http.StatusServiceUnavailable: false, http.StatusForbidden: true, http.StatusOK: true} {

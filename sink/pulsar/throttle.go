@@ -45,7 +45,7 @@ func (n *session) watchThrottle() {
 	for last := time.Now(); ownConnections && retry.Sleep(n.ctx, throttleTick) == nil; {
 		elapsed := time.Since(last)
 		last = time.Now()
-		messages, bytes := s.gate.held()
+		messages, bytes := s.limiter.held()
 		if messages+t.requests.Load() == 0 {
 			continue
 		}

@@ -113,7 +113,7 @@ func (s *Sink) ensureTopic(ctx context.Context, back backend, name topicName) (i
 	case !*s.opt.Topics.Create:
 		return 0, missingTopic(name, "topics.create is false", pulsarsetup.Create(name.full, want)+", or set topics.create to true")
 	}
-	s.holder.forgetTopic(name, want) // otherwise, the new topic would seem to have lost only its subscription
+	s.holds.forgetTopic(name, want) // otherwise, the new topic would seem to have lost only its subscription
 	if err := s.removeOrphans(ctx, name, want); err != nil {
 		return 0, err
 	}

@@ -13,7 +13,7 @@ const unusedInterval = time.Hour
 
 // endUnused deletes the subscriptions of the topics that the sink no longer uses, once they
 // hold nothing. The broker can then delete those topics. It returns when ctx ends.
-func (h *holder) endUnused(ctx context.Context) {
+func (h *holdManager) endUnused(ctx context.Context) {
 	if h.opt.Hold == nil || h.opt.ListTopics == nil {
 		return
 	}
@@ -36,7 +36,7 @@ func (h *holder) endUnused(ctx context.Context) {
 }
 
 // idlePartitions returns those with a subscription, but without a producer or held messages.
-func (h *holder) idlePartitions() map[string]*heldPartition {
+func (h *holdManager) idlePartitions() map[string]*heldPartition {
 	idle := map[string]*heldPartition{}
 	for name, p := range h.all() {
 		p.mu.Lock()
@@ -49,7 +49,7 @@ func (h *holder) idlePartitions() map[string]*heldPartition {
 }
 
 // endUnlisted returns the last error.
-func (h *holder) endUnlisted(ctx context.Context, idle map[string]*heldPartition, topics []string) (failure error) {
+func (h *holdManager) endUnlisted(ctx context.Context, idle map[string]*heldPartition, topics []string) (failure error) {
 	listed := map[topicName]bool{}
 	_, names := targets(slices.Concat(topics, h.opt.CheckTopics))
 	for _, name := range names {
@@ -69,7 +69,7 @@ func (h *holder) endUnlisted(ctx context.Context, idle map[string]*heldPartition
 }
 
 // endIfIdle spares a topic that only an administrator could create again.
-func (h *holder) endIfIdle(ctx context.Context, name string, p *heldPartition) error {
+func (h *holdManager) endIfIdle(ctx context.Context, name string, p *heldPartition) error {
 	if keep, err := h.mustKeep(ctx, namespaceOf(name)); keep || err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (h *holder) endIfIdle(ctx context.Context, name string, p *heldPartition) e
 }
 
 // unsubscribe leaves the subscription to another sink that has published since.
-func (h *holder) unsubscribe(ctx context.Context, name string) error {
+func (h *holdManager) unsubscribe(ctx context.Context, name string) error {
 	if successor, err := h.successor(ctx, name); successor != "" || err != nil {
 		return err
 	}

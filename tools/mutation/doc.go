@@ -8,7 +8,7 @@
 // tests are not found, which means that the list is out of date.
 //
 // Mutants have no paths, so code can move. Each names a declaration, such as
-// "bridge.ledger.done", and quotes some tokens in it. Layout and comments do not
+// "bridge.batchTracker.done", and quotes some tokens in it. Layout and comments do not
 // count. The declaration may also change either its name or its package. Tests
 // are found by their package's name and the pattern of -run.
 package main

@@ -10,6 +10,6 @@ var lossMutants = []mutant{
 		"l.ses.txn != nil &&", "false &&", "-run TestTransactionalSequenceGap kafka"},
 	{"I7", "Kafka sequenced: a renewal counts the stored messages", "kafka.partitionState.renew",
 		"p.advance(v)", "", "-run TestRenewalStoresEachMessageOnce kafka"},
-	{"I17", "Pulsar: a lost hold is reported", "pulsar.holder.replace",
+	{"I17", "Pulsar: a lost hold is reported", "pulsar.holdManager.replace",
 		"published > p.released || p.inherited", "false", "-tags integration -run TestDeletedHoldReturns pulsar"},
 }

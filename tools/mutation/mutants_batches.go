@@ -6,7 +6,7 @@ var batchMutants = []mutant{
 	{"I17", "a batch waits for the sink before it reads topics", "verify.batch.read",
 		"if !b.nominated {", "if false {", batchTests},
 	{"I17", "a batch waits until SELECT sees what it has read", "verify.batch.scanAndCatchUp",
-		"b.session.source.WaitVisible(ctx)", "ctx.Err()", batchTests},
+		"b.env.source.WaitVisible(ctx)", "ctx.Err()", batchTests},
 	{"I17", "a batch waits for the repair of cascades", "verify.batch.scanAndCatchUp",
 		"b.afterScan(ctx)", "ctx.Err()", batchTests},
 	{"I17", "a batch waits for the sink after its scans", "verify.batch.scanAndCatchUp",

@@ -39,7 +39,7 @@ var deleteMutants = []mutant{
 		"if cursor.Last() >= ordinal {", "if true {", "-run GuardSees verify"},
 	{"I17", "a guard encodes the later changes", "verify.guard.Observe",
 		"g.noteMessage(key, m.Partition)", "", "-run GuardSees verify"},
-	{"I17", "the stream drops the tombstone of a rewritten key", "snapshotter.window.dropRewritten",
+	{"I17", "the stream drops the tombstone of a rewritten key", "snapshotter.keyWatch.dropRewritten",
 		"if !w.guard.Rewritten(i) {", "if i >= 0 {", "-run Rewritten snapshotter"},
 	{"I17", "copies of another producer's messages cannot be adopted", "verify.producers.observe",
 		"|| !p.copies.resemblesOwn(m)", "", "-run OnlyCopies verify"},

@@ -3,7 +3,7 @@ package main
 const replicationTest = "-tags integration -run TestOnlyReplicatorsAreFenced pulsar"
 
 var pulsarMutants = []mutant{
-	{"I17", "Pulsar: a snapshot is released early only after its record", "pulsar.holder.dueMark",
+	{"I17", "Pulsar: a snapshot is released early only after its record", "pulsar.holdManager.dueMark",
 		"due && early {", "false && early {", "-run TestUnreadSnapshot pulsar"},
 	{"I8", "Pulsar: only the lease holder fences", "wire.Producer.mayFence",
 		"p.heldBySameName(refusal)) && p.owner() == nil", "p.heldBySameName(refusal))", replicationTest},

@@ -42,7 +42,7 @@ var tableStateMutants = []mutant{
 		"r.Needs == Nothing && !spent", "r.Needs == Nothing && (!spent || true)", "drift"},
 	{"I17", "table states: repaired cascades do not outlast the scan", "drift.change.settleScan",
 		"return r.Needs == Nothing && !r.isUnreachable() }))", "return false }))", "drift"},
-	{"I17", "table states: stamps never go back", "drift.Clock.Stamp",
+	{"I17", "table states: stamps never go back", "drift.Clock.Timestamp",
 		"c.last = later(wall.UTC(), c.last.Add(max(uptime-c.uptime, time.Nanosecond)))", "c.last = wall.UTC()", "drift"},
 	{"I17", "table states: stamps never go back across a restart", "drift.Clock.Resume",
 		"c.last = later(c.last, last) }", "}", "drift"},

@@ -183,12 +183,12 @@ type Source struct {
 	Server   *source.Server
 	Catalog  *catalog.Catalog
 	Captured func(schema, table string) bool
-	Denied   func(*source.Session, Denial)   // receives those that concern captured tables
-	Failed   func(table ddl.Name, err error) // may be nil; the empty name stands for all tables
+	Denied   func(*source.SQLSession, Denial) // receives those that concern captured tables
+	Failed   func(table ddl.Name, err error)  // may be nil; the empty name stands for all tables
 }
 
 // Read returns the foreign keys of the captured databases and of their ancestors.
-func Read(src Source, s *source.Session) (*foreignkey.Graph, error) {
+func Read(src Source, s *source.SQLSession) (*foreignkey.Graph, error) {
 	var g Graph
 	if err := g.refresh(src, s); err != nil {
 		return nil, err
@@ -231,7 +231,7 @@ func (g *Graph) known(src Source, parent ddl.Name) (*binlog.Cascades, error) {
 	if len(all.OnUpdate) == 0 && src.Captured(parent.Schema, parent.Table) {
 		return all, nil
 	}
-	err := src.Catalog.WithSession(func(s *source.Session) (err error) {
+	err := src.Catalog.WithSession(func(s *source.SQLSession) (err error) {
 		reader.positions, err = src.Catalog.ColumnPositions(s, parent)
 		for i := range all.OnUpdate {
 			all.OnUpdate[i].Position = reader.positions[all.OnUpdate[i].Column] - 1
@@ -248,7 +248,7 @@ func (g *Graph) known(src Source, parent ddl.Name) (*binlog.Cascades, error) {
 // UnreadableAncestors returns the captured tables that a cascade can reach unseen, each with
 // the denial of an ancestor, or else its own. grants is a text that changes with
 // the account's privileges, and with them the keys that it sees.
-func (g *Graph) UnreadableAncestors(src Source, s *source.Session, grants string) (map[ddl.Name]Denial, error) {
+func (g *Graph) UnreadableAncestors(src Source, s *source.SQLSession, grants string) (map[ddl.Name]Denial, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.grants != "" && g.grants != grants {
@@ -256,7 +256,7 @@ func (g *Graph) UnreadableAncestors(src Source, s *source.Session, grants string
 		g.Reloads.Add(1)
 	}
 	g.grants = grants
-	if err := g.update(src, func(lookup func(*source.Session) error) error { return lookup(s) }, sortedNames(g.denied)...); err != nil {
+	if err := g.update(src, func(lookup func(*source.SQLSession) error) error { return lookup(s) }, sortedNames(g.denied)...); err != nil {
 		return nil, err
 	}
 	ancestors := map[ddl.Name]Denial{}

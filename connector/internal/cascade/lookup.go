@@ -25,7 +25,7 @@ var allTables ddl.Name
 
 // update reads what is outdated, and the rules of all keys through which changes of the parents
 // can cascade. It notes the server's errors in g.failed, and returns only other errors.
-func (g *Graph) update(src Source, withSession func(func(*source.Session) error) error, parents ...ddl.Name) error {
+func (g *Graph) update(src Source, withSession func(func(*source.SQLSession) error) error, parents ...ddl.Name) error {
 	if !time.Now().Before(g.retryAt) {
 		for n := range g.failed {
 			if n != allTables {
@@ -38,7 +38,7 @@ func (g *Graph) update(src Source, withSession func(func(*source.Session) error)
 	if current || g.failed[allTables] != nil {
 		return nil
 	}
-	err := withSession(func(s *source.Session) error {
+	err := withSession(func(s *source.SQLSession) error {
 		if err := g.refresh(src, s); err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (g *Graph) unknownDrift(src Source) (all []event.Drift) {
 }
 
 // refresh lists the references of a new server, and reads the stale tables.
-func (g *Graph) refresh(src Source, s *source.Session) error {
+func (g *Graph) refresh(src Source, s *source.SQLSession) error {
 	if g.server != src.Server.UUID || g.keys == nil {
 		if err := g.list(src, s); err != nil {
 			return err
@@ -141,7 +141,7 @@ func (g *Graph) refresh(src Source, s *source.Session) error {
 }
 
 // list replaces all keys, and marks the tables as stale that the listing does not cover.
-func (g *Graph) list(src Source, s *source.Session) error {
+func (g *Graph) list(src Source, s *source.SQLSession) error {
 	byChild, covers, err := src.Catalog.References(s)
 	if err != nil {
 		return err
@@ -179,7 +179,7 @@ func (g *Graph) markStale(table ddl.Name) {
 }
 
 // resolve reads the missing rules of the parents' descendants, one level at a time.
-func (g *Graph) resolve(src Source, s *source.Session, parents []ddl.Name) error {
+func (g *Graph) resolve(src Source, s *source.SQLSession, parents []ddl.Name) error {
 	for tables := g.unresolved(parents...); len(tables) > 0; tables = g.unresolved(parents...) {
 		err := g.read(src, s, tables)
 		g.index()
@@ -210,7 +210,7 @@ func (g *Graph) unresolved(parents ...ddl.Name) []ddl.Name {
 }
 
 // read replaces the keys of some tables. A table keeps its old keys if its lookup fails.
-func (g *Graph) read(src Source, s *source.Session, tables []ddl.Name) error {
+func (g *Graph) read(src Source, s *source.SQLSession, tables []ddl.Name) error {
 	return src.Catalog.ForeignKeys(s, tables, func(n ddl.Name, keys []foreignkey.Key, err error) {
 		delete(g.stale, n)
 		switch {
@@ -253,7 +253,7 @@ func (g *Graph) index() {
 }
 
 // reportDenied names the denials through which a cascade could reach a captured table unseen.
-func (g *Graph) reportDenied(src Source, s *source.Session, tables []ddl.Name) {
+func (g *Graph) reportDenied(src Source, s *source.SQLSession, tables []ddl.Name) {
 	for _, n := range tables {
 		descendants := g.keys.Subtree(foreignkey.Table(n))[1:]
 		d := g.denied[n]

@@ -14,7 +14,7 @@ import (
 // Reach implements binlog.Options.Reach. account is the grantee of a missing privilege.
 func Reach(src Source, account string, w binlog.Write) (reach binlog.Reach, err error) {
 	table := ddl.Name{Schema: w.Table.Schema, Table: w.Table.Name}
-	err = src.Catalog.WithSession(func(s *source.Session) (err error) {
+	err = src.Catalog.WithSession(func(s *source.SQLSession) (err error) {
 		if w.Deletes || w.Updates {
 			if reach, err = reachOfKeys(src, s, account, table, w); err != nil || reach.Reason != "" {
 				return err
@@ -38,8 +38,8 @@ func Reach(src Source, account string, w binlog.Write) (reach binlog.Reach, err 
 	return reach, err
 }
 
-func reachOfKeys(src Source, s *source.Session, account string, table ddl.Name, w binlog.Write) (reach binlog.Reach, err error) {
-	src.Denied = func(_ *source.Session, d Denial) {
+func reachOfKeys(src Source, s *source.SQLSession, account string, table ddl.Name, w binlog.Write) (reach binlog.Reach, err error) {
+	src.Denied = func(_ *source.SQLSession, d Denial) {
 		if d.IsParent && d.Table != table { // the keys of the table itself lead to its parents
 			reach.Reason = fmt.Sprintf("a cascade may pass through %s, which the account cannot read", d.Table)
 			reach.Grant = d.Grant(account)

@@ -25,8 +25,8 @@ import (
 type Options struct {
 	Server   *source.Server
 	Address  string // of Server, for messages
-	Dial     func(context.Context) (*source.Session, error)
-	End      func(context.Context, *source.Session) (event.Position, error) // returns the end of the binlog
+	Dial     func(context.Context) (*source.SQLSession, error)
+	End      func(context.Context, *source.SQLSession) (event.Position, error) // returns the end of the binlog
 	Captured *tablefilter.Filter
 	Narrowed func(ddl.Name) bool // reports whether column rules apply to a table
 	Logger   *slog.Logger
@@ -49,7 +49,7 @@ type Catalog struct {
 	ctx context.Context
 	opt Options
 	sv  *source.Server
-	s   *source.Session
+	s   *source.SQLSession
 }
 
 // New returns a Catalog whose queries end with ctx.
@@ -62,7 +62,7 @@ func (k *Catalog) Close() { k.s.Close() }
 
 // WithSession calls f with the own session. It retries once on a new one, because the
 // server may have closed an idle connection.
-func (k *Catalog) WithSession(f func(*source.Session) error) error {
+func (k *Catalog) WithSession(f func(*source.SQLSession) error) error {
 	if k.OnLookup != nil {
 		k.OnLookup()
 	}
@@ -90,7 +90,7 @@ func (k *Catalog) WithSession(f func(*source.Session) error) error {
 const settle = 500 * time.Millisecond
 
 // position returns the end of the binlog.
-func (k *Catalog) position(s *source.Session, hideGTIDs bool) (event.Position, error) {
+func (k *Catalog) position(s *source.SQLSession, hideGTIDs bool) (event.Position, error) {
 	pos, err := k.opt.End(k.ctx, s)
 	if hideGTIDs {
 		pos.GTIDs = event.GTIDSet{}
@@ -118,7 +118,7 @@ func (k *Catalog) Tables(hideGTIDs bool, scope func(string) bool, table *ddl.Nam
 	}
 	var before, after event.Position
 	for try := 1; ; try++ {
-		err := k.WithSession(func(s *source.Session) (err error) {
+		err := k.WithSession(func(s *source.SQLSession) (err error) {
 			if before = after; try == 1 || table != nil {
 				if before, err = k.position(s, hideGTIDs); err != nil {
 					return err
@@ -175,7 +175,7 @@ func fewTables(names map[ddl.Name]bool) bool {
 // awaitDDL waits until information_schema shows the logged statements on names.
 // DDL holds its exclusive metadata lock until it is visible, so opening a table
 // is an exact barrier. Where that is not possible it waits a fixed time.
-func (k *Catalog) awaitDDL(s *source.Session, names map[ddl.Name]bool) error {
+func (k *Catalog) awaitDDL(s *source.SQLSession, names map[ddl.Name]bool) error {
 	if !fewTables(names) {
 		return retry.Sleep(k.ctx, settle)
 	}
@@ -212,7 +212,7 @@ func without(all map[ddl.Name]*ddl.Table, changed map[ddl.Name]bool) {
 }
 
 // Read returns the current definitions in scope, or only that of table.
-func (k *Catalog) Read(s *source.Session, scope func(string) bool, table *ddl.Name) (map[ddl.Name]*ddl.Table, error) {
+func (k *Catalog) Read(s *source.SQLSession, scope func(string) bool, table *ddl.Name) (map[ddl.Name]*ddl.Table, error) {
 	var only map[ddl.Name]bool
 	if table != nil {
 		only = map[ddl.Name]bool{*table: true}
@@ -225,7 +225,7 @@ func (k *Catalog) Read(s *source.Session, scope func(string) bool, table *ddl.Na
 const tablesPerQuery = 500
 
 // refresh reads the stale tables and databases into set, or all if stale is nil.
-func (k *Catalog) refresh(s *source.Session, scope func(string) bool, stale map[ddl.Name]bool, set *definitionSet) error {
+func (k *Catalog) refresh(s *source.SQLSession, scope func(string) bool, stale map[ddl.Name]bool, set *definitionSet) error {
 	staleTables := map[string][]string{}
 	for n := range stale {
 		staleTables[n.Schema] = append(staleTables[n.Schema], source.Literal(n.Table))
@@ -285,7 +285,7 @@ func onlyTables(literals []string) string {
 
 // Each calls visit with the current definition of each table, or with nil if the server
 // does not show it. Adjacent tables of one database share their queries.
-func (k *Catalog) Each(s *source.Session, tables []ddl.Name, visit func(i int, def *ddl.Table) error) error {
+func (k *Catalog) Each(s *source.SQLSession, tables []ddl.Name, visit func(i int, def *ddl.Table) error) error {
 	for next := 0; next < len(tables); {
 		database := tables[next].Schema
 		var batch []string
@@ -312,7 +312,7 @@ func (k *Catalog) Each(s *source.Session, tables []ddl.Name, visit func(i int, d
 
 // readTables adds tables to set. in is the SQL condition that follows the schema
 // column. With orderAll, unique keys are ordered even if there is a primary key.
-func (k *Catalog) readTables(s *source.Session, in string, orderAll bool, set *definitionSet) error {
+func (k *Catalog) readTables(s *source.SQLSession, in string, orderAll bool, set *definitionSet) error {
 	where := " WHERE TABLE_SCHEMA " + in
 	r, err := s.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, TABLE_COLLATION, ENGINE FROM information_schema.TABLES"+where)
 	if err != nil {
@@ -373,7 +373,7 @@ func (k *Catalog) readTables(s *source.Session, in string, orderAll bool, set *d
 // Databases lists the databases at a binlog position. visible holds the LIKE
 // patterns for which the account's grants make the list complete.
 func (k *Catalog) Databases(hideGTIDs bool) (databases, visible []string, at event.Position, err error) {
-	err = k.WithSession(func(s *source.Session) error {
+	err = k.WithSession(func(s *source.SQLSession) error {
 		databases, visible = nil, nil
 		grants, err := s.Privileges(k.ctx, k.sv)
 		if source.ErrorCode(err) != 0 {

@@ -27,7 +27,7 @@ func GenerationExpression(sv *source.Server) string {
 	return "''"
 }
 
-func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[ddl.Name]*ddl.Table) error {
 	partial, err := k.columnGranted(s, tables)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 }
 
 // markJSONColumns marks MariaDB's JSON columns, which are LONGTEXT with a json_valid check.
-func (k *Catalog) markJSONColumns(s *source.Session, where string, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map[ddl.Name]*ddl.Table) error {
 	r, err := s.Query(k.ctx, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS"+where)
 	if err != nil {
 		if source.ErrorCode(err) == mysql.ER_UNKNOWN_TABLE || source.Refused(err) {
@@ -132,7 +132,7 @@ func (k *Catalog) markJSONColumns(s *source.Session, where string, tables map[dd
 func showCreateTable(n ddl.Name) string { return "SHOW CREATE TABLE " + source.QuoteTable(n) }
 
 // showCreate calls visit with each table's CREATE TABLE, or "" if it is dropped or access is denied.
-func (k *Catalog) showCreate(s *source.Session, tables []ddl.Name, visit func(n ddl.Name, statement string)) error {
+func (k *Catalog) showCreate(s *source.SQLSession, tables []ddl.Name, visit func(n ddl.Name, statement string)) error {
 	var failure error
 	err := s.QueryTables(k.ctx, tables, showCreateTable, func(n ddl.Name, r source.Result, err error) {
 		switch {
@@ -150,7 +150,7 @@ func (k *Catalog) showCreate(s *source.Session, tables []ddl.Name, visit func(n 
 // correctTimestampDefaults replaces the constant TIMESTAMP defaults, which MySQL 8 shows in
 // the time zone of the session that declared them. That opens each table, so unless now is
 // set, it leaves them to a later lookup.
-func (k *Catalog) correctTimestampDefaults(s *source.Session, tables map[ddl.Name]*ddl.Table, now bool) error {
+func (k *Catalog) correctTimestampDefaults(s *source.SQLSession, tables map[ddl.Name]*ddl.Table, now bool) error {
 	columns := map[ddl.Name][]*ddl.Column{}
 	for n, t := range tables {
 		for i := range t.Columns {
@@ -181,7 +181,7 @@ func jsonCheck(c *ddl.Column) string { return "json_valid(" + snapshot.Quote(c.N
 
 // columnGranted returns the tables with column rules on which the account may
 // have only column-level grants.
-func (k *Catalog) columnGranted(s *source.Session, tables map[ddl.Name]*ddl.Table) (_ map[ddl.Name]bool, err error) {
+func (k *Catalog) columnGranted(s *source.SQLSession, tables map[ddl.Name]*ddl.Table) (_ map[ddl.Name]bool, err error) {
 	var privileges *source.Privileges
 	partial := map[ddl.Name]bool{}
 	for n := range tables {

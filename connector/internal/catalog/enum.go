@@ -52,7 +52,7 @@ type ambiguity struct {
 
 // resolveAmbiguities asks the server for ENUM and SET values that information_schema
 // may have garbled, and warns about those that stay ambiguous.
-func (k *Catalog) resolveAmbiguities(s *source.Session, doubts []ambiguity, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) resolveAmbiguities(s *source.SQLSession, doubts []ambiguity, tables map[ddl.Name]*ddl.Table) error {
 	for i := range doubts {
 		d := &doubts[i]
 		c := &tables[d.table].Columns[d.column]
@@ -72,7 +72,7 @@ func (k *Catalog) resolveAmbiguities(s *source.Session, doubts []ambiguity, tabl
 // resolve replaces ambiguous values with the real ones, and leaves in d those
 // that the server does not reveal. A recursive CTE casts numbers to the column's
 // type, so no row needs to hold the value.
-func (k *Catalog) resolve(s *source.Session, d *ambiguity, c *ddl.Column) error {
+func (k *Catalog) resolve(s *source.SQLSession, d *ambiguity, c *ddl.Column) error {
 	name, shown := snapshot.Quote(c.Name), "HEX(CONVERT(l USING utf8mb4))"
 	if ofBytes(c) {
 		shown = "HEX(l)"
@@ -113,7 +113,7 @@ const sampledRows = 50_000
 
 // sampleValues reads the remaining ambiguous values from the table's first rows.
 // It is the only way on MySQL up to 8.4, whose CTEs do not keep an ENUM's type.
-func (k *Catalog) sampleValues(s *source.Session, d *ambiguity, c *ddl.Column) error {
+func (k *Catalog) sampleValues(s *source.SQLSession, d *ambiguity, c *ddl.Column) error {
 	if len(d.indexes) == 0 || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
 		return nil
 	}

@@ -23,7 +23,7 @@ func HasAction(key *foreignkey.Key) bool { return key.OnDelete != "" || key.OnUp
 // child. MariaDB and MySQL 5.7 hide the rules from accounts that only have SELECT; such keys
 // are returned without actions. covers reports whether the result has all keys of a table.
 // Each visible captured table that it does not cover has an entry.
-func (k *Catalog) References(s *source.Session) (byChild map[ddl.Name][]foreignkey.Key, covers func(ddl.Name) bool, err error) {
+func (k *Catalog) References(s *source.SQLSession) (byChild map[ddl.Name][]foreignkey.Key, covers func(ddl.Name) bool, err error) {
 	privileges, err := s.ProvenPrivileges(k.ctx, k.sv)
 	if err != nil {
 		return nil, nil, err
@@ -62,7 +62,7 @@ func (k *Catalog) References(s *source.Session) (byChild map[ddl.Name][]foreignk
 
 // readReferences adds the keys of a database. withHidden includes those whose columns the server
 // hides; they have only their child.
-func (k *Catalog) readReferences(s *source.Session, database string, withHidden bool, byChild map[ddl.Name][]foreignkey.Key) error {
+func (k *Catalog) readReferences(s *source.SQLSession, database string, withHidden bool, byChild map[ddl.Name][]foreignkey.Key) error {
 	r, err := s.Query(k.ctx, "SELECT TABLE_NAME, CONSTRAINT_NAME, REFERENCED_TABLE_SCHEMA, REFERENCED_TABLE_NAME, COLUMN_NAME, REFERENCED_COLUMN_NAME"+
 		" FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL AND TABLE_SCHEMA="+source.Literal(database)+" ORDER BY ORDINAL_POSITION")
 	hasNone := r.Rows() == 0 && !withHidden
@@ -119,7 +119,7 @@ var ErrKeysHidden = errors.New("the source hides foreign keys")
 
 // ForeignKeys calls visit with the keys of each table that have an action, or with the
 // server's error. With ErrKeysHidden, it gets the visible keys. It waits briefly for a running DDL statement on the table.
-func (k *Catalog) ForeignKeys(s *source.Session, children []ddl.Name, visit func(ddl.Name, []foreignkey.Key, error)) error {
+func (k *Catalog) ForeignKeys(s *source.SQLSession, children []ddl.Name, visit func(ddl.Name, []foreignkey.Key, error)) error {
 	var denied []ddl.Name
 	err := s.QueryTables(k.ctx, children, showCreateTable, func(n ddl.Name, r source.Result, err error) {
 		if source.Denied(err) {
@@ -141,7 +141,7 @@ func (k *Catalog) ForeignKeys(s *source.Session, children []ddl.Name, visit func
 
 // listedKeys is ForeignKeys for tables with at most column grants, which do not allow SHOW CREATE TABLE.
 // MySQL 8 lists the keys on the granted columns, earlier versions all, and MariaDB none.
-func (k *Catalog) listedKeys(s *source.Session, tables []ddl.Name, visit func(ddl.Name, []foreignkey.Key, error)) error {
+func (k *Catalog) listedKeys(s *source.SQLSession, tables []ddl.Name, visit func(ddl.Name, []foreignkey.Key, error)) error {
 	readable := map[string][]ddl.Name{}
 	probe := func(n ddl.Name) string { return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 0" }
 	err := s.QueryTables(k.ctx, tables, probe, func(n ddl.Name, _ source.Result, err error) {
@@ -179,7 +179,7 @@ func sortKeys(keys []foreignkey.Key) {
 }
 
 // ColumnPositions returns the positions, from 1, of the visible columns by lowercase name.
-func (k *Catalog) ColumnPositions(s *source.Session, n ddl.Name) (map[string]int, error) {
+func (k *Catalog) ColumnPositions(s *source.SQLSession, n ddl.Name) (map[string]int, error) {
 	r, err := s.Query(k.ctx, "SELECT COLUMN_NAME, ORDINAL_POSITION FROM information_schema.COLUMNS WHERE TABLE_SCHEMA="+source.Literal(n.Schema)+" AND TABLE_NAME="+source.Literal(n.Table))
 	positions := map[string]int{}
 	for i := 0; err == nil && i < r.Rows(); i++ {

@@ -14,7 +14,7 @@ func (k *Catalog) WritesIndirectly(schema, table string) (indirect bool, err err
 		UNION ALL SELECT 1 FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = %[1]s AND EVENT_OBJECT_TABLE = %[2]s
 		UNION ALL SELECT 1 FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_SCHEMA = %[1]s AND REFERENCED_TABLE_NAME = %[2]s
 		LIMIT 1`, source.Literal(schema), source.Literal(table))
-	err = k.WithSession(func(s *source.Session) error {
+	err = k.WithSession(func(s *source.SQLSession) error {
 		r, err := s.Query(k.ctx, query)
 		indirect = err == nil && r.Rows() > 0
 		return err
@@ -35,7 +35,7 @@ const (
 )
 
 // KindOf returns the current kind of a table.
-func (k *Catalog) KindOf(s *source.Session, n ddl.Name) (Kind, error) {
+func (k *Catalog) KindOf(s *source.SQLSession, n ddl.Name) (Kind, error) {
 	visible, err := s.SeesTriggers(k.ctx, k.sv, n)
 	if err != nil {
 		return Hidden, err

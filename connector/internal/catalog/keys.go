@@ -13,7 +13,7 @@ import (
 
 // readIndexes reads primary and unique keys, and adds the hidden columns of
 // functional indexes and of MariaDB's long hash keys.
-func (k *Catalog) readIndexes(s *source.Session, where string, tables map[ddl.Name]*ddl.Table, memory map[ddl.Name]bool) error {
+func (k *Catalog) readIndexes(s *source.SQLSession, where string, tables map[ddl.Name]*ddl.Table, memory map[ddl.Name]bool) error {
 	expression := "''"
 	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80013 {
 		expression = "EXPRESSION"
@@ -59,7 +59,7 @@ func (k *Catalog) readIndexes(s *source.Session, where string, tables map[ddl.Na
 
 // UniqueKey returns the columns of the first unique key over whole NOT NULL
 // columns, or nil. It is the Key of snapshot rows under FULL metadata.
-func (k *Catalog) UniqueKey(s *source.Session, n ddl.Name) ([]string, error) {
+func (k *Catalog) UniqueKey(s *source.SQLSession, n ddl.Name) ([]string, error) {
 	r, err := s.Query(k.ctx, "SHOW INDEX FROM "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
 	if err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func isRowEnd(t *ddl.Table, column string) bool {
 
 // orderKeys sorts unique keys into the server's order, which only SHOW INDEX
 // guarantees. They stay unordered if the table is gone or access is denied.
-func (k *Catalog) orderKeys(s *source.Session, names []ddl.Name, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) orderKeys(s *source.SQLSession, names []ddl.Name, tables map[ddl.Name]*ddl.Table) error {
 	var failure error
 	show := func(n ddl.Name) string { return "SHOW INDEX FROM " + source.QuoteTable(n) }
 	err := s.QueryTables(k.ctx, names, show, func(n ddl.Name, r source.Result, err error) {

@@ -91,7 +91,7 @@ func (d *definitionSet) tooLarge(what string) error {
 // CheckSize reads the definitions as a first start does. It returns a StopError
 // that wraps schema.ErrTooLarge if they do not fit the history.
 func (k *Catalog) CheckSize() error {
-	return k.WithSession(func(s *source.Session) error {
+	return k.WithSession(func(s *source.SQLSession) error {
 		_, err := k.Read(s, k.opt.Captured.MatchSchema, nil)
 		return err
 	})

@@ -57,7 +57,7 @@ type Definitions interface {
 
 	// UnloggedCascades returns the foreign keys whose actions may be missing from the binlog.
 	// It calls denied for each parent table that the account cannot read.
-	UnloggedCascades(ctx context.Context, s *source.Session, sv *source.Server, denied func(*source.Session, cascade.Denial)) (*foreignkey.Graph, error)
+	UnloggedCascades(ctx context.Context, s *source.SQLSession, sv *source.Server, denied func(*source.SQLSession, cascade.Denial)) (*foreignkey.Graph, error)
 }
 
 func (c *Checker) tables(sv *source.Server) *tablefilter.Filter { return c.Tables.For(sv.Caseless()) }
@@ -93,7 +93,7 @@ type inspection struct {
 	c     *Checker
 	addr  string
 	id    dump.Identity
-	s     *source.Session
+	s     *source.SQLSession
 	sv    *source.Server
 	found []Finding
 }

@@ -106,7 +106,7 @@ func (c *Checker) failovers(ctx context.Context) []Finding {
 	})
 }
 
-func (k *inspection) failover(ctx context.Context, from *source.Session, current *source.Server, end event.Position) {
+func (k *inspection) failover(ctx context.Context, from *source.SQLSession, current *source.Server, end event.Position) {
 	if k.sv.UUID == current.UUID {
 		setting := "server_uuid (delete auto.cnf and restart it)"
 		if k.sv.MariaDB {
@@ -138,7 +138,7 @@ func (k *inspection) failover(ctx context.Context, from *source.Session, current
 
 // onlyLags reports whether replication will deliver what the server lacks. A working replica is
 // always a little behind, but it gets another replica's own transactions only from that one.
-func (k *inspection) onlyLags(ctx context.Context, from *source.Session, current *source.Server, behind error) bool {
+func (k *inspection) onlyLags(ctx context.Context, from *source.SQLSession, current *source.Server, behind error) bool {
 	here, err := k.c.Servers.Observe(ctx, k.s, k.sv)
 	there, otherErr := k.c.Servers.Observe(ctx, from, current)
 	if err != nil || otherErr != nil || !here.Replicating() {
@@ -149,7 +149,7 @@ func (k *inspection) onlyLags(ctx context.Context, from *source.Session, current
 }
 
 // localTransactions warns about errant transactions, which a failover would publish unless they are forgiven.
-func (k *inspection) localTransactions(ctx context.Context, from *source.Session, current *source.Server, forgiven event.GTIDSet) {
+func (k *inspection) localTransactions(ctx context.Context, from *source.SQLSession, current *source.Server, forgiven event.GTIDSet) {
 	here, err := k.c.Servers.Observe(ctx, k.s, k.sv)
 	there, otherErr := k.c.Servers.Observe(ctx, from, current)
 	if extra := here.Executed.Subtract(there.Executed).Subtract(forgiven); err == nil && otherErr == nil && here.Follows(&there) && !extra.IsEmpty() {

@@ -151,7 +151,7 @@ func firstGrants(grants []string) string {
 // logging the changed rows.
 func (k *inspection) cascades(ctx context.Context) error {
 	var parents, hidden []cascade.Denial
-	graph, err := k.c.Definitions.UnloggedCascades(ctx, k.s, k.sv, func(_ *source.Session, d cascade.Denial) {
+	graph, err := k.c.Definitions.UnloggedCascades(ctx, k.s, k.sv, func(_ *source.SQLSession, d cascade.Denial) {
 		if d.Readable {
 			hidden = append(hidden, d)
 		} else {

@@ -13,7 +13,7 @@ import (
 // tableWarner compares the table patterns and grants with one server's tables.
 type tableWarner struct {
 	c  *Checker
-	s  *source.Session
+	s  *source.SQLSession
 	sv *source.Server
 }
 

@@ -106,7 +106,7 @@ func (d *Diagnoser) selectGrants() (all []string) {
 }
 
 // LearnAccount asks the server which of its accounts we are.
-func (d *Diagnoser) LearnAccount(ctx context.Context, s *source.Session) {
+func (d *Diagnoser) LearnAccount(ctx context.Context, s *source.SQLSession) {
 	r, err := s.Query(ctx, "SELECT CURRENT_USER()")
 	if err != nil || r.Rows() == 0 {
 		return // it is for messages only

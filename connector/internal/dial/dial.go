@@ -30,12 +30,12 @@ type Dialer struct {
 
 // Dial connects to addr and logs in. If the server has no room for the connection,
 // snapshots give up theirs.
-func (d *Dialer) Dial(ctx context.Context, addr string) (*source.Session, error) {
+func (d *Dialer) Dial(ctx context.Context, addr string) (*source.SQLSession, error) {
 	defer stuck.Wait(ctx).End() // for the source
 	login := d.Login
 	login.Timeout = d.Timeout
 	login.Yields = d.Budget.ForLease(ctx)
-	var s *source.Session
+	var s *source.SQLSession
 	closed, err := d.Budget.Dial(ctx, addr, func() error {
 		conn, err := login.Dial(ctx, addr)
 		if err != nil {
@@ -43,7 +43,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*source.Session, error)
 		}
 		ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 		defer cancel()
-		s, err = source.NewSession(ctx, conn, addr, d.Owner, d.Log)
+		s, err = source.NewSQLSession(ctx, conn, addr, d.Owner, d.Log)
 		if err != nil {
 			return d.Diag.DialFailed(err) // MariaDB reports an expired password only now
 		}
@@ -64,7 +64,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*source.Session, error)
 const redials = 8
 
 // Same connects to the server sv at addr.
-func (d *Dialer) Same(ctx context.Context, addr string, sv *source.Server) (*source.Session, error) {
+func (d *Dialer) Same(ctx context.Context, addr string, sv *source.Server) (*source.SQLSession, error) {
 	s, found, err := d.Until(ctx, addr, sv.Is)
 	if err == nil && !sv.Is(found) {
 		s.Close()
@@ -75,7 +75,7 @@ func (d *Dialer) Same(ctx context.Context, addr string, sv *source.Server) (*sou
 }
 
 // Until returns a session of a wanted server at addr, or else of the last that answered.
-func (d *Dialer) Until(ctx context.Context, addr string, wanted func(*source.Server) bool) (*source.Session, *source.Server, error) {
+func (d *Dialer) Until(ctx context.Context, addr string, wanted func(*source.Server) bool) (*source.SQLSession, *source.Server, error) {
 	for attempt := 1; ; attempt++ {
 		s, err := d.Dial(ctx, addr)
 		if err != nil {

@@ -60,7 +60,7 @@ func newConflict(problem, remedy string, pause time.Duration) error {
 func (c *Client) Claim(id Identity) Claim { return Claim{client: c, id: id} }
 
 // Admit returns a *Conflict if s must not request the binlog yet.
-func (c *Claim) Admit(ctx context.Context, s *source.Session, sv *source.Server) error {
+func (c *Claim) Admit(ctx context.Context, s *source.SQLSession, sv *source.Server) error {
 	listed, err := c.client.findReplica(ctx, s, sv, c.id)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (c *Claim) Admit(ctx context.Context, s *source.Session, sv *source.Server)
 func serverIDLock(id uint32) string { return fmt.Sprintf("binlogmq-server-id-%d", id) }
 
 // lockHolder returns the ID of a connection that has called lock, or "" if none is known.
-func lockHolder(ctx context.Context, s *source.Session, name string) string {
+func lockHolder(ctx context.Context, s *source.SQLSession, name string) string {
 	r, _ := s.Query(ctx, fmt.Sprintf("SELECT COALESCE(IS_USED_LOCK('%s'), IS_USED_LOCK('%[1]s-2'))", name))
 	if r.Rows() == 0 || r.Number(0, 0) == 0 {
 		return ""
@@ -109,7 +109,7 @@ func lockHolder(ctx context.Context, s *source.Session, name string) string {
 
 // lock makes s visible to other readers, and reports whether one of them is. There are two
 // locks, because the connection that s will evict still holds one.
-func lock(ctx context.Context, s *source.Session, name string) (held bool, err error) {
+func lock(ctx context.Context, s *source.SQLSession, name string) (held bool, err error) {
 	r, err := s.Query(ctx, fmt.Sprintf("SELECT IS_FREE_LOCK('%s') AND IS_FREE_LOCK('%[1]s-2')", name))
 	if err == nil {
 		held = r.Rows() > 0 && r.Text(0, 0) == "0"

@@ -51,7 +51,7 @@ type Client struct {
 }
 
 // prepareDump sets the session variables that the dump thread reads.
-func (c *Client) prepareDump(ctx context.Context, s *source.Session, sv *source.Server, id Identity, pos event.Position) error {
+func (c *Client) prepareDump(ctx context.Context, s *source.SQLSession, sv *source.Server, id Identity, pos event.Position) error {
 	ns := c.Heartbeat.Nanoseconds()
 	statements := []string{
 		// The server verifies nothing: ask for checksums and verify them here.
@@ -77,7 +77,7 @@ func (c *Client) prepareDump(ctx context.Context, s *source.Session, sv *source.
 
 // Open turns the session into a dump connection, and returns its events after pos.
 // id is as in [Scan].
-func (c *Client) Open(ctx context.Context, s *source.Session, sv *source.Server, id Identity, pos event.Position, g *Guard) (*binlog.Stream, error) {
+func (c *Client) Open(ctx context.Context, s *source.SQLSession, sv *source.Server, id Identity, pos event.Position, g *Guard) (*binlog.Stream, error) {
 	from := pos
 	if pos.GTIDs.IsEmpty() && pos.Offset > math.MaxUint32 {
 		from.Offset = 4 // the dump command takes a 32-bit offset
@@ -94,7 +94,7 @@ func (c *Client) Open(ctx context.Context, s *source.Session, sv *source.Server,
 
 // request turns the session into a dump connection that starts after pos. Without
 // GTIDs, the offset must be below 4 GiB.
-func (c *Client) request(ctx context.Context, s *source.Session, sv *source.Server, id Identity, pos event.Position) error {
+func (c *Client) request(ctx context.Context, s *source.SQLSession, sv *source.Server, id Identity, pos event.Position) error {
 	if err := c.prepareDump(ctx, s, sv, id, pos); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (c *Client) Probe(ctx context.Context, addr string, sv *source.Server, id I
 }
 
 // requestBinlog sends the dump command.
-func requestBinlog(s *source.Session, sv *source.Server, id Identity, pos event.Position, flags uint16) error {
+func requestBinlog(s *source.SQLSession, sv *source.Server, id Identity, pos event.Position, flags uint16) error {
 	s.Conn.ResetSequence()
 	var cmd []byte
 	if sv.MariaDB || pos.GTIDs.IsEmpty() {
@@ -181,7 +181,7 @@ const flagAnnotateOrHeartbeatV2 = 0x02
 
 // Register adds us to SHOW REPLICAS. The command's user and password stay empty,
 // because every account with REPLICATION SLAVE could read them.
-func Register(s *source.Session, id Identity) error {
+func Register(s *source.SQLSession, id Identity) error {
 	cmd := append(make([]byte, 4, 128), mysql.COM_REGISTER_SLAVE)
 	cmd = binary.LittleEndian.AppendUint32(cmd, id.ServerID)
 	cmd = append(cmd, byte(len(id.host)))
@@ -199,7 +199,7 @@ func Register(s *source.Session, id Identity) error {
 }
 
 // Guard returns the reading side of a dump. It adds what it reads to bytes, which may be nil.
-func (c *Client) Guard(ctx context.Context, s *source.Session, bytes *atomic.Int64) *Guard {
+func (c *Client) Guard(ctx context.Context, s *source.SQLSession, bytes *atomic.Int64) *Guard {
 	return &Guard{nc: s.NetConn(), client: c, ctx: ctx, bytes: bytes}
 }
 

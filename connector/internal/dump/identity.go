@@ -63,7 +63,7 @@ func (c *Client) listedHost(host string) string {
 const serverIDRemedy = "set source.server_id to a value that no other server or replica uses"
 
 // CheckIdentity fails if the source or another listed replica has our server ID.
-func (c *Client) CheckIdentity(ctx context.Context, s *source.Session, sv *source.Server, id Identity) error {
+func (c *Client) CheckIdentity(ctx context.Context, s *source.SQLSession, sv *source.Server, id Identity) error {
 	listed, err := c.findReplica(ctx, s, sv, id)
 	if listed != nil && !listed.is(id) {
 		problem, remedy := c.describeRival(ctx, s, listed)
@@ -82,7 +82,7 @@ func (r *listedReplica) is(id Identity) bool {
 
 // describeRival explains a listed replica that has our server ID, but not our identity. If it
 // reads this destination, another ID is no fix: it would let two copies of one state publish.
-func (c *Client) describeRival(ctx context.Context, s *source.Session, r *listedReplica) (problem, remedy string) {
+func (c *Client) describeRival(ctx context.Context, s *source.SQLSession, r *listedReplica) (problem, remedy string) {
 	problem = fmt.Sprintf("server ID %d is in use by another replica (host %q, UUID %q)", r.ServerID, r.host, r.UUID)
 	onThisHost := r.host == c.listedHost(c.Host) && len(r.host) < maxListedHost // there, a copy would have our UUID
 	if onThisHost || !strings.HasPrefix(r.host, c.listedHost("")) {
@@ -98,7 +98,7 @@ func (c *Client) describeRival(ctx context.Context, s *source.Session, r *listed
 
 // findReplica returns the listed replica with the server ID of id, or nil. It fails if
 // that ID is the source's own.
-func (c *Client) findReplica(ctx context.Context, s *source.Session, sv *source.Server, id Identity) (*listedReplica, error) {
+func (c *Client) findReplica(ctx context.Context, s *source.SQLSession, sv *source.Server, id Identity) (*listedReplica, error) {
 	if id.ServerID == sv.ID {
 		return nil, c.Diag.Fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is the source's own", id.ServerID), serverIDRemedy, nil)
 	}

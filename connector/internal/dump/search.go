@@ -67,7 +67,7 @@ func (c *Client) search(wait func(limit time.Duration) error) error {
 }
 
 // MariaGTIDs returns MariaDB's GTID state at a binlog position.
-func (c *Client) MariaGTIDs(ctx context.Context, s *source.Session, sv *source.Server, file string, offset uint64) (set event.GTIDSet, err error) {
+func (c *Client) MariaGTIDs(ctx context.Context, s *source.SQLSession, sv *source.Server, file string, offset uint64) (set event.GTIDSet, err error) {
 	question, known := gtidQuestion{sv, file, offset}, &c.searches
 	var abandoned uint32
 	known.locked(func() {
@@ -102,7 +102,7 @@ func (c *Client) MariaGTIDs(ctx context.Context, s *source.Session, sv *source.S
 
 // awaitSearch keeps retries from piling up on the server, which finishes a BINLOG_GTID_POS
 // even if its connection is closed. An abandoned dump ends when its successor evicts it.
-func awaitSearch(ctx context.Context, s *source.Session, connection uint32) error {
+func awaitSearch(ctx context.Context, s *source.SQLSession, connection uint32) error {
 	if connection == 0 {
 		return nil
 	}

@@ -35,12 +35,12 @@ type Inspector struct {
 // Binlog is the binlog of one server. It is not safe for concurrent use.
 type Binlog struct {
 	*Inspector
-	s  *source.Session
+	s  *source.SQLSession
 	sv *source.Server
 }
 
 // On returns the binlog of the server sv, to which s is connected.
-func (i *Inspector) On(s *source.Session, sv *source.Server) *Binlog { return &Binlog{i, s, sv} }
+func (i *Inspector) On(s *source.SQLSession, sv *source.Server) *Binlog { return &Binlog{i, s, sv} }
 
 func (b *Binlog) captured() *tablefilter.Filter { return b.Tables.For(b.sv.Caseless()) }
 

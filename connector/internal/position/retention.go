@@ -67,7 +67,7 @@ func (b *Binlog) Retention(ctx context.Context, pos event.Position) (Retention, 
 }
 
 // RetentionPolicy returns the fields of a Retention that apply to every file.
-func RetentionPolicy(ctx context.Context, s *source.Session, sv *source.Server) Retention {
+func RetentionPolicy(ctx context.Context, s *source.SQLSession, sv *source.Server) Retention {
 	const day = 24 * time.Hour
 	days, _ := strconv.ParseFloat(sv.Vars["expire_logs_days"], 64)
 	period := time.Duration(days * float64(day))

@@ -57,14 +57,14 @@ func (l *List) noteSettings(sv *source.Server) {
 func (l *List) tables(sv *source.Server) *tablefilter.Filter { return l.Tables.For(sv.Caseless()) }
 
 // Connect opens a session on the server that the destination reads, or should.
-func (l *List) Connect(ctx context.Context) (*source.Session, *source.Server, error) {
+func (l *List) Connect(ctx context.Context) (*source.SQLSession, *source.Server, error) {
 	return l.ConnectFor(ctx, event.Position{})
 }
 
 // ConnectFor prefers the current server, or at first the one of pos or of the saved
 // cursors. If that does not answer, it takes the best of the others. After a semi-synchronous
 // primary, it takes only a server that has no uncommitted transactions, or else fails.
-func (l *List) ConnectFor(ctx context.Context, pos event.Position) (*source.Session, *source.Server, error) {
+func (l *List) ConnectFor(ctx context.Context, pos event.Position) (*source.SQLSession, *source.Server, error) {
 	s, sv, err := l.connectFor(ctx, pos)
 	if ctx.Err() == nil {
 		l.Selector.noteWait(err)
@@ -72,7 +72,7 @@ func (l *List) ConnectFor(ctx context.Context, pos event.Position) (*source.Sess
 	return s, sv, err
 }
 
-func (l *List) connectFor(ctx context.Context, pos event.Position) (*source.Session, *source.Server, error) {
+func (l *List) connectFor(ctx context.Context, pos event.Position) (*source.SQLSession, *source.Server, error) {
 	former := l.formerPrimary()
 	restricted := former != Primary{}
 	wanted := l.Selector.chosen()
@@ -141,7 +141,7 @@ func (l *List) connectFor(ctx context.Context, pos event.Position) (*source.Sess
 }
 
 // connectAt opens a session on a server that logs row changes.
-func (l *List) connectAt(ctx context.Context, addr string, wanted func(*source.Server) bool) (*source.Session, *source.Server, error) {
+func (l *List) connectAt(ctx context.Context, addr string, wanted func(*source.Server) bool) (*source.SQLSession, *source.Server, error) {
 	s, sv, err := l.Dialer.Until(ctx, addr, wanted)
 	if err != nil {
 		return nil, nil, err
@@ -164,7 +164,7 @@ func (l *List) connectAt(ctx context.Context, addr string, wanted func(*source.S
 
 // candidate is a server that could take the place of the one that was read.
 type candidate struct {
-	s     *source.Session
+	s     *source.SQLSession
 	sv    *source.Server
 	holds bool // its GTIDs include the position
 }

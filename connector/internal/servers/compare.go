@@ -87,7 +87,7 @@ func (c *contest) divergedIfLive(current, other *Observation) verdict {
 type rival struct {
 	w       *Watcher
 	address string
-	s       *source.Session
+	s       *source.SQLSession
 	sv      *source.Server
 	dialed  time.Time
 	seen    Observation // of the current server, at the last comparison

@@ -21,7 +21,7 @@ type Observation struct {
 }
 
 // Observe reads the state of the server sv, to which s is connected.
-func (l *List) Observe(ctx context.Context, s *source.Session, sv *source.Server) (o Observation, err error) {
+func (l *List) Observe(ctx context.Context, s *source.SQLSession, sv *source.Server) (o Observation, err error) {
 	o.at, o.address = time.Now(), s.Address
 	if o.Server, err = s.Refresh(ctx, sv); err != nil {
 		return o, err

@@ -34,7 +34,7 @@ func (l *List) Patience(secondary bool) *Patience {
 }
 
 // CanResume is [Patience.Judge] for a check, which asks once and chooses no server.
-func (l *List) CanResume(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position) error {
+func (l *List) CanResume(ctx context.Context, s *source.SQLSession, sv *source.Server, pos event.Position) error {
 	log := l.Positions.On(s, sv)
 	err := log.CanResume(ctx, pos)
 	if err == nil {
@@ -55,7 +55,7 @@ func (l *List) CanResume(ctx context.Context, s *source.Session, sv *source.Serv
 
 // Judge takes the result of checking pos on the server of s. It returns err, or an error to
 // retry if the position may yet be found.
-func (p *Patience) Judge(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position, err error) error {
+func (p *Patience) Judge(ctx context.Context, s *source.SQLSession, sv *source.Server, pos *event.Position, err error) error {
 	if err == nil {
 		p.attempts = 0
 	}
@@ -86,13 +86,13 @@ func (p *Patience) Judge(ctx context.Context, s *source.Session, sv *source.Serv
 }
 
 // problemOf describes a loss without its code and remedy, which do not apply yet.
-func problemOf(s *source.Session, lost error) string {
+func problemOf(s *source.SQLSession, lost error) string {
 	stop, _ := errors.AsType[*binlog.StopError](lost)
 	return s.Address + ": " + stop.Problem
 }
 
 // ask returns the deciding answer for a position that the server of s lacks.
-func (p *Patience) ask(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position, lost error) answer {
+func (p *Patience) ask(ctx context.Context, s *source.SQLSession, sv *source.Server, pos event.Position, lost error) answer {
 	current := answer{choice{s.Address, sv.UUID}, lacks}
 	if position.IsBehind(lost) {
 		current.prospect = behind
@@ -130,7 +130,7 @@ func (p *Patience) ask(ctx context.Context, s *source.Session, sv *source.Server
 }
 
 // prospectOf asks another server than the one that has reported the loss.
-func (p *Patience) prospectOf(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position, lost error) prospect {
+func (p *Patience) prospectOf(ctx context.Context, s *source.SQLSession, sv *source.Server, pos event.Position, lost error) prospect {
 	if p.list.Diag.CheckLogging(sv) != nil {
 		return lacks
 	}

@@ -21,7 +21,7 @@ const (
 // current while the reader is blocked.
 type poller struct {
 	w     *Watcher
-	s     *source.Session
+	s     *source.SQLSession
 	sv    *source.Server
 	polls int
 	goal  binlogEnd // see Report.advance
@@ -162,7 +162,7 @@ func (w *Watcher) setStalled(stall error, lasts, unknown bool) {
 
 // ReportUnlogged updates Report.Unlogged and logs when it changes. The stream
 // keeps running, because other captured tables may be unaffected.
-func (w *Watcher) ReportUnlogged(ctx context.Context, s *source.Session, sv *source.Server) error {
+func (w *Watcher) ReportUnlogged(ctx context.Context, s *source.SQLSession, sv *source.Server) error {
 	problems, err := w.list.FindUnlogged(ctx, s, sv)
 	if err != nil {
 		return err

@@ -32,7 +32,7 @@ func (p Primary) withoutRole(sv *source.Server) Primary {
 func (p Primary) is(sv *source.Server) bool { return p.UUID == sv.UUID }
 
 // restarted reports whether the primary, to which s is connected, may have restarted since it was seen.
-func (p Primary) restarted(ctx context.Context, s *source.Session) bool {
+func (p Primary) restarted(ctx context.Context, s *source.SQLSession) bool {
 	started, _, err := s.Clock(ctx)
 	return err != nil || started >= p.Seen
 }
@@ -90,7 +90,7 @@ func (r *PrimaryRecord) set(p Primary) {
 
 // NoteRole records whether the server that a reader at pos is about to stream from is a
 // semi-synchronous primary. The caller then saves the record.
-func (l *List) NoteRole(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position) error {
+func (l *List) NoteRole(ctx context.Context, s *source.SQLSession, sv *source.Server, pos *event.Position) error {
 	known := l.Selector.Primary.get()
 	next := known.withoutRole(sv)
 	if isSemiSync(sv) {
@@ -108,7 +108,7 @@ func (l *List) NoteRole(ctx context.Context, s *source.Session, sv *source.Serve
 }
 
 // followRole is [List.NoteRole] for a running stream, whose server may be demoted or change its settings.
-func (l *List) followRole(ctx context.Context, s *source.Session, o *Observation, pos *event.Position) error {
+func (l *List) followRole(ctx context.Context, s *source.SQLSession, o *Observation, pos *event.Position) error {
 	known := l.Selector.Primary.get()
 	if known.is(o.Server) {
 		unchanged := isSemiSync(o.Server) && !o.Server.ReadOnly()
@@ -125,7 +125,7 @@ func (l *List) followRole(ctx context.Context, s *source.Session, o *Observation
 }
 
 // roleOf returns the record for a destination that reads the observed server. known is the current one.
-func roleOf(ctx context.Context, s *source.Session, o *Observation, pos *event.Position, known Primary) (Primary, error) {
+func roleOf(ctx context.Context, s *source.SQLSession, o *Observation, pos *event.Position, known Primary) (Primary, error) {
 	stillPrimary := known.is(o.Server) && !o.Server.ReadOnly()
 	isPrimary := stillPrimary || o.promoted(pos)
 	if !isPrimary || !isSemiSync(o.Server) {

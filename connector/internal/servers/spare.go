@@ -12,13 +12,13 @@ const spareProbe = 3 * time.Second
 
 // spare is a session that periodic questions share.
 type spare struct {
-	s      *source.Session
+	s      *source.SQLSession
 	rights string // at its login; "" if it must not be kept
 }
 
 // Borrow is [List.Connect] for periodic questions. The caller passes their error to release.
 // While the reader streams, it keeps the session for the next ones, unless the account's connections are limited.
-func (w *Watcher) Borrow(ctx context.Context) (_ *source.Session, _ *source.Server, release func(error), err error) {
+func (w *Watcher) Borrow(ctx context.Context) (_ *source.SQLSession, _ *source.Server, release func(error), err error) {
 	kept := w.swapSpare(spare{})
 	sv := w.revive(ctx, kept)
 	if sv == nil {

@@ -80,7 +80,7 @@ func stallOf(o *Observation, promotedIfWritable bool) error {
 }
 
 // FindFiltered returns a *binlog.StopError if replication filters exclude captured tables.
-func (l *List) FindFiltered(ctx context.Context, s *source.Session, sv *source.Server, replica source.Replication) (problem, err error) {
+func (l *List) FindFiltered(ctx context.Context, s *source.SQLSession, sv *source.Server, replica source.Replication) (problem, err error) {
 	if !replica.Applying() {
 		return nil, nil
 	}

@@ -12,7 +12,7 @@ import (
 
 // FindUnlogged returns a *binlog.StopError for each setting that keeps changes of
 // captured tables out of the binlog.
-func (l *List) FindUnlogged(ctx context.Context, s *source.Session, sv *source.Server) (problems []error, err error) {
+func (l *List) FindUnlogged(ctx context.Context, s *source.SQLSession, sv *source.Server) (problems []error, err error) {
 	if !sv.LogsReplicaUpdates() {
 		replica, err := s.Replication(ctx, sv)
 		if err != nil {

@@ -77,7 +77,7 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 // Connected records that the reader streams from s. The Watcher may close its socket.
-func (w *Watcher) Connected(s *source.Session, sv *source.Server) {
+func (w *Watcher) Connected(s *source.SQLSession, sv *source.Server) {
 	w.list.Selector.reading(s.Address, sv.UUID)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 const maxPart = 64 << 10
 
 // insert commits the unchanged rows of a chunk, once the stream has caught up.
-func (t *task) insert(ctx context.Context, s *Stream, w *window, chunk *tableread.Chunk) error {
+func (t *task) insert(ctx context.Context, s *Stream, w *keyWatch, chunk *tableread.Chunk) error {
 	if w.stream == s {
 		w.chunk = chunk
 	}
@@ -62,7 +62,7 @@ func (t *task) insert(ctx context.Context, s *Stream, w *window, chunk *tablerea
 }
 
 // awaitTurn returns nil if a chunk that was read before high can be inserted now.
-func (s *Stream) awaitTurn(w *window, high event.Position) error {
+func (s *Stream) awaitTurn(w *keyWatch, high event.Position) error {
 	err := s.await(w, high)
 	if err == nil && !s.Reading.Free(s.Machine.Ordinal()) {
 		return errLater // a catch-up reader has used these ordinals

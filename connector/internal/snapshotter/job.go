@@ -198,7 +198,7 @@ func (j *job) planOnce(ctx context.Context) error {
 		return err
 	}
 	// Unread DDL may have moved rows into finished tables.
-	if err := j.calls.do(ctx, func(s *Stream) error { return s.await(&window{stream: stream}, end) }); err != nil {
+	if err := j.calls.do(ctx, func(s *Stream) error { return s.await(&keyWatch{stream: stream}, end) }); err != nil {
 		return err
 	}
 	j.mu.Lock()

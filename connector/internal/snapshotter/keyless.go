@@ -27,13 +27,13 @@ func (t *task) scanWith(ctx context.Context, connections *tableread.Scan) error 
 	defer context.AfterFunc(t.stream.connected, func() { cancel(errDisconnected) })()
 	for begin := time.Now(); ; {
 		scan := &keylessScan{task: t}
-		w, err := t.openWindow(ctx, func(s *Stream, w *window) {
+		w, err := t.startKeyWatch(ctx, func(s *Stream, w *keyWatch) {
 			scan.counts = s.keyless.begin(fold(w.table.Schema, w.table.Table, s.Caseless), t.request.ID)
 		})
 		if err != nil {
 			return err
 		}
-		scan.window = w
+		scan.watch = w
 		if w.definition == nil {
 			err = invalidated("a statement may have changed the table")
 		} else {
@@ -57,7 +57,7 @@ func (j *job) countKeylessScans(n int) {
 // keylessScan is one attempt to read a keyless table.
 type keylessScan struct {
 	*task
-	window *window
+	watch  *keyWatch
 	counts *rowCounts
 
 	// The stream's goroutine sets these during calls.
@@ -67,11 +67,11 @@ type keylessScan struct {
 
 func (k *keylessScan) run(ctx context.Context, view tableread.View, force bool) error {
 	err := k.calls.do(ctx, func(s *Stream) error {
-		if err := s.await(k.window, view.High); err != nil {
+		if err := s.await(k.watch, view.High); err != nil {
 			return err
 		}
-		k.window.close() // from here on, the view's metadata lock keeps DDL out
-		if k.started = force || k.window.logged == nil; k.started {
+		k.watch.close() // from here on, the view's metadata lock keeps DDL out
+		if k.started = force || k.watch.logged == nil; k.started {
 			k.counts.phase = firstPass
 			k.repeats = k.findRepeats(s)
 		}
@@ -153,7 +153,7 @@ func (k *keylessScan) deliver(ctx context.Context, chunk *tableread.Chunk) error
 // insertRows commits the rows that consumers lack. It runs on the stream's
 // goroutine.
 func (k *keylessScan) insertRows(ctx context.Context, s *Stream, chunk *tableread.Chunk) error {
-	if err := s.awaitTurn(k.window, chunk.High); err != nil {
+	if err := s.awaitTurn(k.watch, chunk.High); err != nil {
 		return err
 	}
 	counts := k.counts

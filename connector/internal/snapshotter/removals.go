@@ -15,8 +15,8 @@ const guardPatience = time.Minute
 
 var errUnguarded = errors.New("cannot find out whether its keys have newer messages")
 
-// guardRemovals lets the window know which keys of a repair's deletes get a message before their insertion.
-func (t *task) guardRemovals(ctx context.Context, w *window, chunk *tableread.Chunk) error {
+// guardRemovals lets the key watch know which keys of a repair's deletes get a message before their insertion.
+func (t *task) guardRemovals(ctx context.Context, w *keyWatch, chunk *tableread.Chunk) error {
 	if !t.deleting() || len(chunk.Ends) == 0 || len(t.request.Repair.Compared) == 0 || t.NewGuard == nil {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (t *task) guardRemovals(ctx context.Context, w *window, chunk *tableread.Ch
 	return invalidated(err.Error())
 }
 
-func (t *task) startGuard(ctx context.Context, w *window, chunk *tableread.Chunk) error {
+func (t *task) startGuard(ctx context.Context, w *keyWatch, chunk *tableread.Chunk) error {
 	deletes := chunk.Event()
 	deletes.Op = event.Delete
 	deletes.Images = event.Images{Before: deletes.Images.After}
@@ -57,7 +57,7 @@ func (t *task) startGuard(ctx context.Context, w *window, chunk *tableread.Chunk
 
 // dropRewritten removes the rows whose keys have got a message, and their tombstones. The saved chunk
 // lacks them, so a replay need not decide again (I5: it gives the same messages).
-func (w *window) dropRewritten(tombstones []event.StoredKey) (_ *tableread.Chunk, kept []event.StoredKey, err error) {
+func (w *keyWatch) dropRewritten(tombstones []event.StoredKey) (_ *tableread.Chunk, kept []event.StoredKey, err error) {
 	if w.guard == nil {
 		return w.chunk, tombstones, nil
 	}

@@ -17,7 +17,7 @@ func TestRewrittenKeysLeaveWithTheirPlaceholders(t *testing.T) {
 	if err := table.Compile(); err != nil {
 		t.Fatal(err)
 	}
-	w := &window{chunk: chunkOf(table, 1, 2, 3), guard: secondIsRewritten{}}
+	w := &keyWatch{chunk: chunkOf(table, 1, 2, 3), guard: secondIsRewritten{}}
 	chunk, kept, err := w.dropRewritten([]event.StoredKey{{Partition: 1}, {Partition: 2}, {Partition: 3}})
 	if err != nil || !slices.Equal(idsOf(chunk.Raw), []int{1, 3}) || len(kept) != 2 || kept[1].Partition != 3 {
 		t.Errorf("got the rows %v and the tombstones %v: %v", idsOf(chunk.Raw), kept, err)

@@ -101,7 +101,7 @@ func (k *keylessScan) saveRepeats(ctx context.Context) error {
 
 // recordRepeats also logs, because clients have no drift records. Runner.mu is held.
 func (k *keylessScan) recordRepeats(r repeats) {
-	if hasKey(k.window.definition.Table) { // it only cannot be read in ranges
+	if hasKey(k.watch.definition.Table) { // it only cannot be read in ranges
 		return
 	}
 	name := k.table.name

@@ -53,7 +53,7 @@ type Stream struct {
 	storeErr error           // set by a call: a chunk may or may not be saved
 
 	anonymous   atomic.Uint64 // transactions without a GTID; workers read it
-	windows     []*window
+	watches     []*keyWatch
 	recent      *recentEvents // nil unless the server lacks evidence of commits
 	definitions tableread.Definitions
 	keyless     keylessTables
@@ -86,7 +86,7 @@ func (s *Stream) Detach() {
 
 // reset forgets the state of a job.
 func (s *Stream) reset() {
-	s.windows, s.recent = nil, nil
+	s.watches, s.recent = nil, nil
 	s.definitions = tableread.Definitions{}
 	s.keyless = keylessTables{counts: map[ddl.Name]*rowCounts{}}
 }
@@ -164,7 +164,7 @@ func (s *Stream) Observe(e *event.Event) error {
 	if err != nil {
 		return s.StoreError(err)
 	}
-	for _, w := range s.windows {
+	for _, w := range s.watches {
 		w.observe(e)
 	}
 	if s.recent != nil {
@@ -173,19 +173,19 @@ func (s *Stream) Observe(e *event.Event) error {
 	return nil
 }
 
-// openWindow starts to track the changes of a table.
-func (s *Stream) openWindow(name ddl.Name) *window {
-	w := &window{stream: s, table: name, caseless: s.Caseless, changed: map[string]bool{}}
+// startKeyWatch starts to track the changes of a table.
+func (s *Stream) startKeyWatch(name ddl.Name) *keyWatch {
+	w := &keyWatch{stream: s, table: name, caseless: s.Caseless, changed: map[string]bool{}}
 	start := s.anonymous.Load()
 	w.low = tableread.Watermark{Position: s.position(), Later: func() uint64 { return s.anonymous.Load() - start }}
 	w.low.Position.GTIDs = s.GTIDs()
 	w.definition = s.definitions.Of(name)
-	s.windows = append(slices.DeleteFunc(s.windows, func(w *window) bool { return w.closed.Load() }), w)
+	s.watches = append(slices.DeleteFunc(s.watches, func(w *keyWatch) bool { return w.closed.Load() }), w)
 	return w
 }
 
 // await returns nil once w has seen every change up to high.
-func (s *Stream) await(w *window, high event.Position) error {
+func (s *Stream) await(w *keyWatch, high event.Position) error {
 	switch {
 	case w.stream != s:
 		return errDisconnected

@@ -16,10 +16,10 @@ const (
 	valueOverhead  = 48
 )
 
-// updates holds the newest value of each column that the stream updated during a window.
+// updates holds the newest value of each column that the stream updated during a key watch.
 //
 // A recipient that skips updates may never have received an updated row, so the chunk
-// must keep it. The query saw the row as of some moment in the window, and its other
+// must keep it. The query saw the row as of some moment in the key watch, and its other
 // columns were constant. With these values, it is the row at the chunk's position.
 type updates struct {
 	rows  map[string][]event.Value // by identity; nil until start

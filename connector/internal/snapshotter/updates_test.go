@@ -9,11 +9,11 @@ import (
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
-func TestWindowKeepsUpdatedRows(t *testing.T) {
+func TestKeyWatchKeepsUpdatedRows(t *testing.T) {
 	tab, all := stock(t, 0), []byte{3}
 	full, minimal := event.Images{Before: all, After: all}, event.Images{Before: []byte{1}, After: []byte{2}}
 	null := []byte{2, 5, 0, 0, 0}
-	w := stockWindow(chunkOf(tab, 1, 2, 3, 4, 5, 6))
+	w := stockWatch(chunkOf(tab, 1, 2, 3, 4, 5, 6))
 	untouched := w.chunk.Raw[5*imageSize:]
 	w.updates.start()
 	w.observe(rowEvent(tab, event.Update, full, image(1, 0), image(1, 7), image(1, 7), image(1, 8), image(2, 0), image(2, 1), image(5, 0), null))
@@ -26,16 +26,16 @@ func TestWindowKeepsUpdatedRows(t *testing.T) {
 	}
 }
 
-// I9: the updated values of a window are bounded.
-func TestWindowBoundsUpdates(t *testing.T) {
+// I9: the updated values of a key watch are bounded.
+func TestKeyWatchBoundsUpdates(t *testing.T) {
 	testenv.FullOnlyWithRace(t)
 	tab, all := stock(t, 0), []byte{3}
 	var images [][]byte
 	for id := range uint32(maxUpdateBytes / (keyOverhead + valueOverhead)) {
 		images = append(images, image(id, 0), image(id, 1))
 	}
-	reading, waiting := stockWindow(nil), stockWindow(chunkOf(tab, 1, 2))
-	for _, w := range []*window{reading, waiting} {
+	reading, waiting := stockWatch(nil), stockWatch(chunkOf(tab, 1, 2))
+	for _, w := range []*keyWatch{reading, waiting} {
 		w.updates.start()
 		w.observe(rowEvent(tab, event.Update, event.Images{Before: all, After: all}, images...))
 	}

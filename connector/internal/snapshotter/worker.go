@@ -32,7 +32,7 @@ type task struct {
 	table      *table
 	span       *span
 	query      tableread.Query
-	stream     *Stream // of the latest window
+	stream     *Stream // of the latest key watch
 	offset     int     // see tableState
 	split      bool    // divide the span instead of reading it
 	retry      bool    // the last attempt failed, so take no shortcuts
@@ -124,12 +124,12 @@ func (t *task) fail(err error) {
 	t.recordFailure(&t.table.failure, err, t.request.ID, t.log.With("table", t.table.name.String()))
 }
 
-// openWindow opens a window and prepares the query for it. setup, if not nil, runs
+// startKeyWatch starts a key watch and prepares the query for it. setup, if not nil, runs
 // on the stream's goroutine.
-func (t *task) openWindow(ctx context.Context, setup func(*Stream, *window)) (*window, error) {
-	var w *window
+func (t *task) startKeyWatch(ctx context.Context, setup func(*Stream, *keyWatch)) (*keyWatch, error) {
+	var w *keyWatch
 	err := t.calls.do(ctx, func(s *Stream) error {
-		if w = s.openWindow(t.table.name); setup != nil {
+		if w = s.startKeyWatch(t.table.name); setup != nil {
 			setup(s, w)
 		}
 		return nil
@@ -145,7 +145,7 @@ func (t *task) openWindow(ctx context.Context, setup func(*Stream, *window)) (*w
 func (t *task) splitSpan(ctx context.Context) {
 	var middle []string
 	err := t.withReader(ctx, func(reader Reader) error {
-		w, err := t.openWindow(ctx, nil)
+		w, err := t.startKeyWatch(ctx, nil)
 		if err != nil {
 			return err
 		}
@@ -173,10 +173,10 @@ func (t *task) splitSpan(ctx context.Context) {
 func (t *task) read(ctx context.Context) error {
 	defer t.releaseLarge()
 	t.query.OnLarge = func(size int) error { return t.acquireLarge(ctx, size) }
-	var w *window
+	var w *keyWatch
 	var chunk *tableread.Chunk
 	err := t.withReader(ctx, func(reader Reader) (err error) {
-		w, err = t.openWindow(ctx, func(s *Stream, w *window) {
+		w, err = t.startKeyWatch(ctx, func(s *Stream, w *keyWatch) {
 			if t.SkipsUpdates != nil && !t.deleting() && t.SkipsUpdates(t.request.Recipients()) {
 				w.updates.start()
 			}

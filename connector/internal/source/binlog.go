@@ -9,7 +9,7 @@ import (
 )
 
 // GTIDVariable reads a global variable that holds a GTID set.
-func (s *Session) GTIDVariable(ctx context.Context, name string) (event.GTIDSet, error) {
+func (s *SQLSession) GTIDVariable(ctx context.Context, name string) (event.GTIDSet, error) {
 	r, err := s.Query(ctx, "SELECT @@GLOBAL."+name)
 	if err != nil || r.Rows() == 0 {
 		return event.GTIDSet{}, err
@@ -18,7 +18,7 @@ func (s *Session) GTIDVariable(ctx context.Context, name string) (event.GTIDSet,
 }
 
 // ShowBinlogStatus runs SHOW MASTER STATUS in this version's spelling.
-func (s *Session) ShowBinlogStatus(ctx context.Context, sv *Server) (Result, error) {
+func (s *SQLSession) ShowBinlogStatus(ctx context.Context, sv *Server) (Result, error) {
 	return s.QueryBinlog(ctx, statusSpellings(sv)...)
 }
 
@@ -30,8 +30,8 @@ func statusSpellings(sv *Server) []string {
 }
 
 // BinlogStatus returns the end of the source's binlog and, on MySQL, the transactions executed there.
-// While MariaDB's commits hang, it returns the position of a read view, which needs no lock; see [Session.QueryBinlog].
-func (s *Session) BinlogStatus(ctx context.Context, sv *Server) (file string, offset uint64, executed string, err error) {
+// While MariaDB's commits hang, it returns the position of a read view, which needs no lock; see [SQLSession.QueryBinlog].
+func (s *SQLSession) BinlogStatus(ctx context.Context, sv *Server) (file string, offset uint64, executed string, err error) {
 	hang, err := s.Hang(ctx, s.server)
 	switch {
 	case err != nil:
@@ -44,8 +44,8 @@ func (s *Session) BinlogStatus(ctx context.Context, sv *Server) (file string, of
 	return parseStatus(s.queryIfUnlocked(ctx, statusSpellings(sv)))
 }
 
-// LoggedStatus is [Session.BinlogStatus] in one statement, for a caller that has just seen commits finish.
-func (s *Session) LoggedStatus(ctx context.Context, sv *Server) (file string, offset uint64, executed string, err error) {
+// LoggedStatus is [SQLSession.BinlogStatus] in one statement, for a caller that has just seen commits finish.
+func (s *SQLSession) LoggedStatus(ctx context.Context, sv *Server) (file string, offset uint64, executed string, err error) {
 	return parseStatus(s.QuerySupported(ctx, statusSpellings(sv)...))
 }
 
@@ -63,7 +63,7 @@ type BinlogFile struct {
 }
 
 // Binlogs lists the binlog files, oldest first.
-func (s *Session) Binlogs(ctx context.Context) ([]BinlogFile, error) {
+func (s *SQLSession) Binlogs(ctx context.Context) ([]BinlogFile, error) {
 	r, err := s.QueryBinlog(ctx, "SHOW BINARY LOGS")
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (s *Session) Binlogs(ctx context.Context) ([]BinlogFile, error) {
 
 // ExecutedGTIDs returns the transactions that the server has executed, and the part of
 // set that they must contain.
-func (s *Session) ExecutedGTIDs(ctx context.Context, sv *Server, set event.GTIDSet) (has, part event.GTIDSet, err error) {
+func (s *SQLSession) ExecutedGTIDs(ctx context.Context, sv *Server, set event.GTIDSet) (has, part event.GTIDSet, err error) {
 	names := []string{"gtid_executed"}
 	if sv.MariaDB {
 		// Each domain's last GTID is enough to resume. On a cloned server, only the
@@ -106,7 +106,7 @@ func SizeOf(files []BinlogFile, name string) uint64 {
 }
 
 // MariaGTIDs returns MariaDB's GTID state at a binlog position.
-func (s *Session) MariaGTIDs(ctx context.Context, file string, offset uint64) (event.GTIDSet, error) {
+func (s *SQLSession) MariaGTIDs(ctx context.Context, file string, offset uint64) (event.GTIDSet, error) {
 	r, err := s.Query(ctx, fmt.Sprintf("SELECT BINLOG_GTID_POS(%s, %d)", Literal(file), offset))
 	if err != nil || r.Rows() == 0 {
 		return event.GTIDSet{}, err

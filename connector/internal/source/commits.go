@@ -71,7 +71,7 @@ func (sv *Server) AwaitsCommits() bool {
 }
 
 // Clock returns when the server started, and its time now, in Unix seconds. started errs on the late side.
-func (s *Session) Clock(ctx context.Context) (started, now int64, err error) {
+func (s *SQLSession) Clock(ctx context.Context) (started, now int64, err error) {
 	status, err := s.globals(ctx, "STATUS", "uptime")
 	if err != nil {
 		return 0, 0, err
@@ -84,8 +84,8 @@ func (s *Session) Clock(ctx context.Context) (started, now int64, err error) {
 	return now - uptime, now, err
 }
 
-// Rows is [Session.Query] for a small result. It has "" for NULL.
-func (s *Session) Rows(ctx context.Context, sql string) ([][]string, error) {
+// Rows is [SQLSession.Query] for a small result. It has "" for NULL.
+func (s *SQLSession) Rows(ctx context.Context, sql string) ([][]string, error) {
 	r, err := s.Query(ctx, sql)
 	rows := make([][]string, r.Rows())
 	for i := range rows {
@@ -101,7 +101,7 @@ const hangTime = time.Second
 
 // Hang returns the server's state if its commits hang, because no replica acknowledges them.
 // Otherwise, and for a destination that does not wait for commits, it returns nil. sv may be nil.
-func (s *Session) Hang(ctx context.Context, sv *Server) (*commit.Progress, error) {
+func (s *SQLSession) Hang(ctx context.Context, sv *Server) (*commit.Progress, error) {
 	if sv == nil || !sv.AwaitsCommits() || !sv.CommitsAfterReplicas() {
 		s.waiter = waiter{}
 		return nil, nil
@@ -126,12 +126,12 @@ func (s *Session) Hang(ctx context.Context, sv *Server) (*commit.Progress, error
 	}
 }
 
-// Hung reports whether the last call of [Session.Hang] found one.
-func (s *Session) Hung() bool { return !s.waiter.since.IsZero() }
+// Hung reports whether the last call of [SQLSession.Hang] found one.
+func (s *SQLSession) Hung() bool { return !s.waiter.since.IsZero() }
 
 // FellBack reports whether "auto" need not wait, because the server no longer waits for its replicas.
 // That matters only where a transaction that is not logged yet keeps an earlier commit from being proven.
-func (s *Session) FellBack(ctx context.Context, sv *Server) (bool, error) {
+func (s *SQLSession) FellBack(ctx context.Context, sv *Server) (bool, error) {
 	if sv.WaitForCommit == WaitAlways {
 		return false, nil
 	}
@@ -145,32 +145,32 @@ type waiter struct {
 	released uint64    // as in commit.Progress
 }
 
-// CommitPendingRemedy is the fix for [Session.CommitPending].
+// CommitPendingRemedy is the fix for [SQLSession.CommitPending].
 const CommitPendingRemedy = "check its semi-synchronous replicas"
 
 // CommitPending returns the temporary error for a question that must wait for the server's commits.
-func (s *Session) CommitPending(what string) error {
+func (s *SQLSession) CommitPending(what string) error {
 	return errcode.SourceCommitPending.Errorf("%s has not committed transactions that it has logged, so %s", s.Address, what).WithFix(CommitPendingRemedy)
 }
 
-// IsCommitPending reports whether err is from [Session.CommitPending].
+// IsCommitPending reports whether err is from [SQLSession.CommitPending].
 func IsCommitPending(err error) bool { return errcode.Of(err) == errcode.SourceCommitPending }
 
 // TimedOut reports whether a statement that began then has failed at the session's Timeout.
 // The client library keeps only the text of that cause.
-func (s *Session) TimedOut(err error, began time.Time) bool {
+func (s *SQLSession) TimedOut(err error, began time.Time) bool {
 	return err != nil && ErrorCode(err) == 0 && time.Since(began) >= s.Timeout
 }
 
 // lockedTime is how long a statement waits for the binlog's lock while commits hang.
 const lockedTime = 3 * time.Second
 
-// QueryBinlog is [Session.QuerySupported] for a statement that needs the binlog's lock.
+// QueryBinlog is [SQLSession.QuerySupported] for a statement that needs the binlog's lock.
 //
 // While commits hang, that lock may be held for as long: on MariaDB by the next transaction, and on MySQL by a
 // rotation. A statement that waits for it cannot be killed, and outlives its connection. So none follows
 // while an earlier one waits (I11: no leftover state).
-func (s *Session) QueryBinlog(ctx context.Context, spellings ...string) (Result, error) {
+func (s *SQLSession) QueryBinlog(ctx context.Context, spellings ...string) (Result, error) {
 	hang, err := s.Hang(ctx, s.server)
 	switch {
 	case err != nil:
@@ -181,7 +181,7 @@ func (s *Session) QueryBinlog(ctx context.Context, spellings ...string) (Result,
 	return s.queryIfUnlocked(ctx, spellings)
 }
 
-func (s *Session) queryIfUnlocked(ctx context.Context, spellings []string) (Result, error) {
+func (s *SQLSession) queryIfUnlocked(ctx context.Context, spellings []string) (Result, error) {
 	locked := s.CommitPending("its binlog is locked")
 	earlier, err := s.Query(ctx, "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^SHOW (MASTER STATUS|BIN)' AND TIME >= 2")
 	if err != nil || earlier.Rows() > 0 {
@@ -199,7 +199,7 @@ func (s *Session) queryIfUnlocked(ctx context.Context, spellings []string) (Resu
 }
 
 // CheckBinlogLock fails if hanging commits keep the server from answering questions about its binlog.
-func (s *Session) CheckBinlogLock(ctx context.Context, sv *Server) error {
+func (s *SQLSession) CheckBinlogLock(ctx context.Context, sv *Server) error {
 	hang, err := s.Hang(ctx, sv)
 	if hang != nil {
 		_, err = s.queryIfUnlocked(ctx, statusSpellings(sv))

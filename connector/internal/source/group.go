@@ -24,8 +24,8 @@ type Group struct {
 	MultiPrimary bool
 }
 
-// group needs a server from [Session.Refresh].
-func (s *Session) group(ctx context.Context, sv *Server) (g Group, err error) {
+// group needs a server from [SQLSession.Refresh].
+func (s *SQLSession) group(ctx context.Context, sv *Server) (g Group, err error) {
 	g.Name = strings.ToLower(sv.Vars["group_replication_group_name"])
 	if g.Name == "" {
 		return g, nil
@@ -66,7 +66,7 @@ func (g Group) withMembers(self string, states map[string]string) Group {
 // probeGroup serves accounts that cannot read GroupMembers. Since MySQL 8.0.16, the plugin has
 // a function that changes nothing, needs no privilege, and fails unless the member is ONLINE
 // with a quorum.
-func (s *Session) probeGroup(ctx context.Context, g Group) (Group, error) {
+func (s *SQLSession) probeGroup(ctx context.Context, g Group) (Group, error) {
 	g.Hidden = true
 	_, err := s.Query(ctx, "SELECT group_replication_get_communication_protocol()")
 	switch code := ErrorCode(err); {

@@ -37,7 +37,7 @@ func timeouts(d time.Duration) string {
 }
 
 // SetScanning switches between a marked session with [ScanTimeout] and an ordinary one.
-func (s *Session) SetScanning(ctx context.Context, scanning bool) error {
+func (s *SQLSession) SetScanning(ctx context.Context, scanning bool) error {
 	if err := s.setMarked(ctx, scanning); err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (s *Session) SetScanning(ctx context.Context, scanning bool) error {
 }
 
 // PrepareDump makes the session a binlog connection. The caller then has Conn to itself.
-func (s *Session) PrepareDump(ctx context.Context) error {
+func (s *SQLSession) PrepareDump(ctx context.Context) error {
 	s.silent.Store(true)
 	holdsOneLock := strings.HasPrefix(s.version, "5.6.") // and dump.Claim needs it
 	if err := s.setMarked(ctx, !holdsOneLock); err != nil {
@@ -57,7 +57,7 @@ func (s *Session) PrepareDump(ctx context.Context) error {
 	return s.setTimeout(ctx, dumpTimeout)
 }
 
-func (s *Session) setTimeout(ctx context.Context, d time.Duration) error {
+func (s *SQLSession) setTimeout(ctx context.Context, d time.Duration) error {
 	s.lasting.Store(true) // also if the answer is lost
 	_, err := s.Query(ctx, "SET SESSION "+timeouts(d))
 	s.lasting.Store(err != nil || d > idleTimeout())
@@ -65,7 +65,7 @@ func (s *Session) setTimeout(ctx context.Context, d time.Duration) error {
 }
 
 // Reserve keeps pings off Conn until release is called.
-func (s *Session) Reserve(ctx context.Context) (release func(), err error) {
+func (s *SQLSession) Reserve(ctx context.Context) (release func(), err error) {
 	select {
 	case s.inUse <- struct{}{}:
 	case <-ctx.Done():
@@ -78,10 +78,10 @@ func (s *Session) Reserve(ctx context.Context) (release func(), err error) {
 	}, nil
 }
 
-func (s *Session) schedulePing() { s.pings.Reset(idleTimeout() / 2) }
+func (s *SQLSession) schedulePing() { s.pings.Reset(idleTimeout() / 2) }
 
 // keepAlive runs when the session has been idle, or in one statement, for half its timeout.
-func (s *Session) keepAlive() {
+func (s *SQLSession) keepAlive() {
 	select {
 	case s.inUse <- struct{}{}:
 		s.ping()
@@ -98,7 +98,7 @@ func (s *Session) keepAlive() {
 
 // ping disconnects if there is no answer, so that the next statement fails at once. It sets no
 // deadline, because that could overwrite an interruption.
-func (s *Session) ping() {
+func (s *SQLSession) ping() {
 	if s.silent.Load() {
 		return
 	}

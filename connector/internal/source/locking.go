@@ -27,12 +27,12 @@ const (
 	batchesOff = 1
 )
 
-// ErrNotAsked is the result for the tables that [Session.QueryTables] gave up on.
+// ErrNotAsked is the result for the tables that [SQLSession.QueryTables] gave up on.
 var ErrNotAsked error = mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "not tried, because several other tables are locked")
 
 // untilUnlocked is within, but repeats a statement whose wait under CatalogLockWait has timed out.
 // So a live session waits for a lock as long as its Timeout, and a dead one soon stops.
-func (s *Session) untilUnlocked(ctx context.Context, sql string, run func() error) error {
+func (s *SQLSession) untilUnlocked(ctx context.Context, sql string, run func() error) error {
 	listsTables := strings.Contains(sql, "information_schema.") && !strings.Contains(sql, "information_schema.PROCESSLIST")
 	if listsTables {
 		if err := s.setMarked(ctx, false); err != nil {
@@ -58,7 +58,7 @@ func (s *Session) untilUnlocked(ctx context.Context, sql string, run func() erro
 
 // skippedLockedTable returns the error of a lock timeout if the last statement has it as a
 // warning. MariaDB and MySQL 5.7 then omit the table from information_schema, as if it were gone.
-func (s *Session) skippedLockedTable() error {
+func (s *SQLSession) skippedLockedTable() error {
 	r, err := s.Conn.Execute("SHOW WARNINGS")
 	warnings := Result{r}
 	for i := range warnings.Rows() {
@@ -70,7 +70,7 @@ func (s *Session) skippedLockedTable() error {
 }
 
 // QueryLocking runs a statement that opens a table, and waits only briefly for its locks.
-func (s *Session) QueryLocking(ctx context.Context, sql string) (r Result, err error) {
+func (s *SQLSession) QueryLocking(ctx context.Context, sql string) (r Result, err error) {
 	err = s.withShortLockWait(ctx, func() (err error) {
 		r, err = s.Query(ctx, sql)
 		return err
@@ -78,7 +78,7 @@ func (s *Session) QueryLocking(ctx context.Context, sql string) (r Result, err e
 	return r, err
 }
 
-func (s *Session) withShortLockWait(ctx context.Context, f func() error) error {
+func (s *SQLSession) withShortLockWait(ctx context.Context, f func() error) error {
 	if _, err := s.Query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (s *Session) withShortLockWait(ctx context.Context, f func() error) error {
 
 // QueryTables is QueryLocking for one statement per table, with many in each round trip.
 // visit gets each result or the server's error, and must not use the session.
-func (s *Session) QueryTables(ctx context.Context, tables []ddl.Name, statement func(ddl.Name) string, visit func(ddl.Name, Result, error)) error {
+func (s *SQLSession) QueryTables(ctx context.Context, tables []ddl.Name, statement func(ddl.Name) string, visit func(ddl.Name, Result, error)) error {
 	if len(tables) == 0 {
 		return nil
 	}
@@ -112,7 +112,7 @@ func (s *Session) QueryTables(ctx context.Context, tables []ddl.Name, statement 
 	})
 }
 
-func (s *Session) queryBatches(ctx context.Context, tables []ddl.Name, statement func(ddl.Name) string, visit func(ddl.Name, Result, error)) error {
+func (s *SQLSession) queryBatches(ctx context.Context, tables []ddl.Name, statement func(ddl.Name) string, visit func(ddl.Name, Result, error)) error {
 	size := statementsPerBatch
 	for lockWaits := 0; len(tables) > 0 && lockWaits < maxLockWaits; {
 		var batch []string
@@ -145,7 +145,7 @@ func (s *Session) queryBatches(ctx context.Context, tables []ddl.Name, statement
 }
 
 // queryBatch returns the results before the first error, at which the server stops.
-func (s *Session) queryBatch(ctx context.Context, statements []string) (results []Result, err error) {
+func (s *SQLSession) queryBatch(ctx context.Context, statements []string) (results []Result, err error) {
 	var failure error
 	err = s.within(ctx, "opening tables", func() error {
 		_, err := s.Conn.ExecuteMultiple(strings.Join(statements, ";"), func(r *mysql.Result, err error) {
@@ -168,7 +168,7 @@ func (s *Session) queryBatch(ctx context.Context, statements []string) (results 
 }
 
 // setOption ignores a refusal, which shows as a syntax error in the first batch.
-func (s *Session) setOption(ctx context.Context, option byte) error {
+func (s *SQLSession) setOption(ctx context.Context, option byte) error {
 	return s.within(ctx, "setting a session option", func() error {
 		s.Conn.ResetSequence()
 		if err := s.Conn.WritePacket([]byte{4: mysql.COM_SET_OPTION, option, 0}); err != nil { // after room for the header

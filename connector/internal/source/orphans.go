@@ -27,7 +27,7 @@ const (
 // A session with a long timeout is marked: it takes a user lock whose name is its owner's random mark
 // and its own ID. That lock is the only proof that a session may be ended. A destination saves each
 // owner's mark, so an owner knows those before it, and can never learn a later one. A copy of the
-// state knows them too, so an owner that runs keeps one marked session active; see [Session.Attend].
+// state knows them too, so an owner that runs keeps one marked session active; see [SQLSession.Attend].
 type Owner struct {
 	mu      sync.Mutex
 	mark    string
@@ -37,10 +37,10 @@ type Owner struct {
 
 // orphans is what an Owner has yet to look for on one server.
 type orphans struct {
-	former  []string   // the marks of predecessors
-	since   time.Time  // of the first session there
-	closed  []string   // the IDs of closed sessions that the server may keep for long
-	doubted []*Session // open, but waiting long for an answer
+	former  []string      // the marks of predecessors
+	since   time.Time     // of the first session there
+	closed  []string      // the IDs of closed sessions that the server may keep for long
+	doubted []*SQLSession // open, but waiting long for an answer
 }
 
 // Mark returns the prefix of the locks of the Owner's sessions.
@@ -61,7 +61,7 @@ func (o *Owner) Succeed(former []string) {
 }
 
 // update calls f with the orphans on the server of s.
-func (o *Owner) update(s *Session, f func(*orphans)) {
+func (o *Owner) update(s *SQLSession, f func(*orphans)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.servers == nil {
@@ -74,15 +74,15 @@ func (o *Owner) update(s *Session, f func(*orphans)) {
 }
 
 // opened protects a new session, which after a restart of the server may have a closed one's ID.
-func (o *Owner) opened(s *Session) {
+func (o *Owner) opened(s *SQLSession) {
 	o.update(s, func(on *orphans) { on.closed = without(on.closed, s.id) })
 }
 
-func (o *Owner) closed(s *Session) {
+func (o *Owner) closed(s *SQLSession) {
 	o.update(s, func(on *orphans) { on.closed = append(on.closed, s.id) })
 }
 
-func (o *Owner) doubt(s *Session) {
+func (o *Owner) doubt(s *SQLSession) {
 	o.update(s, func(on *orphans) { on.doubted = append(without(on.doubted, s), s) })
 }
 
@@ -93,7 +93,7 @@ func without[T comparable](list []T, unwanted ...T) []T {
 
 // setMarked takes or releases the session's mark. Other sessions have none, because MariaDB and
 // MySQL 5.7 omit a locked table from information_schema, without waiting, for one that holds any lock.
-func (s *Session) setMarked(ctx context.Context, marked bool) error {
+func (s *SQLSession) setMarked(ctx context.Context, marked bool) error {
 	if s.marked == marked {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (s *Session) setMarked(ctx context.Context, marked bool) error {
 
 // Attend shows that the Owner runs, and ends its orphans. Call it on a session that sends a
 // statement every few seconds, after each round of them.
-func (s *Session) Attend(ctx context.Context) error {
+func (s *SQLSession) Attend(ctx context.Context) error {
 	if err := s.setMarked(ctx, true); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (s *Session) Attend(ctx context.Context) error {
 // endOrphans ends what the session's Owner and its predecessors have left on this server. Usually
 // there is nothing to look for, and it runs no statement. It fails only if s is lost: whatever
 // the server refuses to show or end is left to its timeouts.
-func (s *Session) endOrphans(ctx context.Context) error {
+func (s *SQLSession) endOrphans(ctx context.Context) error {
 	var due orphans
 	s.owner.update(s, func(on *orphans) { due = *on })
 	active, err := s.killOrphans(ctx, due)
@@ -139,7 +139,7 @@ func (s *Session) endOrphans(ctx context.Context) error {
 }
 
 // killOrphans spares the sessions of predecessors that are active, and reports whether there are any.
-func (s *Session) killOrphans(ctx context.Context, due orphans) (spared bool, err error) {
+func (s *SQLSession) killOrphans(ctx context.Context, due orphans) (spared bool, err error) {
 	if len(due.former)+len(due.closed) == 0 {
 		return false, nil
 	}
@@ -179,7 +179,7 @@ func (s *Session) killOrphans(ctx context.Context, due orphans) (spared bool, er
 
 // disconnectEnded closes the sessions that the server no longer has. If the network has lost
 // them, their statements would otherwise wait out a timeout of up to ten minutes.
-func (s *Session) disconnectEnded(ctx context.Context, doubted []*Session) error {
+func (s *SQLSession) disconnectEnded(ctx context.Context, doubted []*SQLSession) error {
 	for _, other := range doubted {
 		r, err := s.Query(ctx, "SELECT 1 FROM information_schema.PROCESSLIST WHERE ID IN (CONNECTION_ID(), "+other.id+")")
 		switch {

@@ -140,7 +140,7 @@ func (s *Privileges) MissingGrants(captured, wanted *tablefilter.Filter, account
 }
 
 // Privileges reads the account's grants, including those of active roles.
-func (s *Session) Privileges(ctx context.Context, sv *Server) (*Privileges, error) {
+func (s *SQLSession) Privileges(ctx context.Context, sv *Server) (*Privileges, error) {
 	privileges, err := s.grantsOf(ctx, sv, grantSelect)
 	if err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (s *Session) Privileges(ctx context.Context, sv *Server) (*Privileges, erro
 
 // ProvenPrivileges is Privileges for callers that ask the server about each table that the
 // result does not cover. It is empty if SHOW GRANTS is refused, as by some proxies.
-func (s *Session) ProvenPrivileges(ctx context.Context, sv *Server) (*Privileges, error) {
+func (s *SQLSession) ProvenPrivileges(ctx context.Context, sv *Server) (*Privileges, error) {
 	privileges, err := s.Privileges(ctx, sv)
 	if ErrorCode(err) != 0 {
 		return new(Privileges), nil
@@ -159,7 +159,7 @@ func (s *Session) ProvenPrivileges(ctx context.Context, sv *Server) (*Privileges
 }
 
 // SeesTriggers reports whether information_schema shows the account the triggers of a table.
-func (s *Session) SeesTriggers(ctx context.Context, sv *Server, table ddl.Name) (bool, error) {
+func (s *SQLSession) SeesTriggers(ctx context.Context, sv *Server, table ddl.Name) (bool, error) {
 	grants, err := s.grantsOf(ctx, sv, grantTrigger)
 	if err != nil {
 		return false, err
@@ -171,7 +171,7 @@ func (s *Session) SeesTriggers(ctx context.Context, sv *Server, table ddl.Name) 
 	return grants.CanReadTable(sv, table), nil
 }
 
-func (s *Session) grantsOf(ctx context.Context, sv *Server, privilege *regexp.Regexp) (*Privileges, error) {
+func (s *SQLSession) grantsOf(ctx context.Context, sv *Server, privilege *regexp.Regexp) (*Privileges, error) {
 	out := &Privileges{caseless: sv.Caseless(), privilege: privilege}
 	r, err := s.Query(ctx, "SHOW VARIABLES LIKE 'partial\\_revokes'")
 	if err != nil {
@@ -207,7 +207,7 @@ func (s *Privileges) CanReadDatabase(name string) bool {
 
 // Rights returns a text that stays the same as long as a new session would have this one's
 // privileges. It is "" if that is unknown, as with roles, which a session activates at its login.
-func (s *Session) Rights(ctx context.Context) string {
+func (s *SQLSession) Rights(ctx context.Context) string {
 	s.probed = nil // there may be new databases
 	var text strings.Builder
 	hasRoles := false

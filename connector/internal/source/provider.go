@@ -76,7 +76,7 @@ func DetectProvider(addr string, vars map[string]string) *Provider {
 }
 
 // RDSRetention reads the setting of RDS and Aurora. It is 0 when unset.
-func (s *Session) RDSRetention(ctx context.Context) (period time.Duration, readable bool) {
+func (s *SQLSession) RDSRetention(ctx context.Context) (period time.Duration, readable bool) {
 	r, err := s.Query(ctx, "SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'")
 	if err == nil && r.Rows() > 0 {
 		period = time.Duration(r.Number(0, 0)) * time.Hour
@@ -85,7 +85,7 @@ func (s *Session) RDSRetention(ctx context.Context) (period time.Duration, reada
 }
 
 // DetectRDS recognizes an RDS server that its address and variables do not reveal.
-func (s *Session) DetectRDS(ctx context.Context, sv *Server) {
+func (s *SQLSession) DetectRDS(ctx context.Context, sv *Server) {
 	if sv.Provider == nil {
 		if _, readable := s.RDSRetention(ctx); readable {
 			sv.Provider = AmazonRDS

@@ -32,7 +32,7 @@ type Replication struct {
 }
 
 // Replication inspects the server's channels.
-func (s *Session) Replication(ctx context.Context, sv *Server) (state Replication, err error) {
+func (s *SQLSession) Replication(ctx context.Context, sv *Server) (state Replication, err error) {
 	if sv.HasMySQLGTIDs() {
 		sv, err = s.Refresh(ctx, sv)
 	}
@@ -42,8 +42,8 @@ func (s *Session) Replication(ctx context.Context, sv *Server) (state Replicatio
 	return s.ReplicationOf(ctx, sv)
 }
 
-// ReplicationOf is Replication for a server from [Session.Refresh].
-func (s *Session) ReplicationOf(ctx context.Context, sv *Server) (state Replication, err error) {
+// ReplicationOf is Replication for a server from [SQLSession.Refresh].
+func (s *SQLSession) ReplicationOf(ctx context.Context, sv *Server) (state Replication, err error) {
 	spellings := []string{"SHOW REPLICA STATUS", "SHOW SLAVE STATUS"}
 	if sv.MariaDB {
 		spellings = []string{"SHOW ALL SLAVES STATUS"}
@@ -82,7 +82,7 @@ func (s *Session) ReplicationOf(ctx context.Context, sv *Server) (state Replicat
 
 // guessReplication serves MariaDB accounts without SLAVE MONITOR. The number of
 // appliers, the replica's position and the default channel's filters are public.
-func (s *Session) guessReplication(ctx context.Context, sv *Server) (Replication, error) {
+func (s *SQLSession) guessReplication(ctx context.Context, sv *Server) (Replication, error) {
 	state := Replication{Hidden: true}
 	status, err := s.globals(ctx, "STATUS", "slaves_running", "slave_running", "slave_heartbeat_period")
 	if err != nil {

@@ -38,7 +38,7 @@ var wantedVariables = []string{
 }
 
 // Server reads the server's global variables.
-func (s *Session) Server(ctx context.Context) (*Server, error) {
+func (s *SQLSession) Server(ctx context.Context) (*Server, error) {
 	vars, err := s.globals(ctx, "VARIABLES", slices.Concat(wantedVariables, commitVariables)...)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (sv *Server) Is(other *Server) bool {
 
 // globals reads global "VARIABLES" or "STATUS" values, which needs no privilege. The
 // result has their names in lower case.
-func (s *Session) globals(ctx context.Context, kind string, names ...string) (map[string]string, error) {
+func (s *SQLSession) globals(ctx context.Context, kind string, names ...string) (map[string]string, error) {
 	r, err := s.Query(ctx, "SHOW GLOBAL "+kind+" WHERE Variable_name IN ('"+strings.Join(names, "','")+"')")
 	values := make(map[string]string, r.Rows())
 	for i := range r.Rows() {
@@ -82,7 +82,7 @@ func (s *Session) globals(ctx context.Context, kind string, names ...string) (ma
 }
 
 // Charsets reads which character set each collation id belongs to.
-func (s *Session) Charsets(ctx context.Context, sv *Server) (map[uint32]string, error) {
+func (s *SQLSession) Charsets(ctx context.Context, sv *Server) (map[uint32]string, error) {
 	q := "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS"
 	if sv.MariaDB {
 		// COLLATIONS.ID is NULL for the collations that belong to several sets.
@@ -162,7 +162,7 @@ func (sv *Server) HasMySQLGTIDs() bool { return sv.GTIDs && !sv.MariaDB }
 
 // Refresh returns a copy of sv with the current values of read_only and the commit settings. With MySQL's GTIDs,
 // the same statement reads gtid_purged and the group's variables. A running server can install the plugins.
-func (s *Session) Refresh(ctx context.Context, sv *Server) (*Server, error) {
+func (s *SQLSession) Refresh(ctx context.Context, sv *Server) (*Server, error) {
 	names := append([]string{"read_only"}, commitVariables...)
 	if sv.HasMySQLGTIDs() {
 		names = append(names, "gtid_purged", "group_replication_group_name", "group_replication_single_primary_mode")
@@ -180,8 +180,8 @@ func (s *Session) Refresh(ctx context.Context, sv *Server) (*Server, error) {
 	return &now, nil
 }
 
-// Purged returns gtid_purged of a server from [Session.Refresh].
-func (s *Session) Purged(ctx context.Context, sv *Server) (event.GTIDSet, error) {
+// Purged returns gtid_purged of a server from [SQLSession.Refresh].
+func (s *SQLSession) Purged(ctx context.Context, sv *Server) (event.GTIDSet, error) {
 	const mayBeCut = 1000 // SHOW VARIABLES has room for about 1024 characters
 	if text := sv.Vars["gtid_purged"]; len(text) < mayBeCut {
 		return event.ParseGTIDSet(text)

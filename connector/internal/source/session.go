@@ -22,9 +22,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 )
 
-// Session is one connection to the source, for statements. Not for concurrent use.
-// It pings the server while it is idle, so call [Session.Reserve] before you use Conn directly.
-type Session struct {
+// SQLSession is one connection to the source, for statements. Not for concurrent use.
+// It pings the server while it is idle, so call [SQLSession.Reserve] before you use Conn directly.
+type SQLSession struct {
 	Conn    *client.Conn
 	Address string
 	Timeout time.Duration // of one statement
@@ -58,10 +58,10 @@ type Session struct {
 	lasting atomic.Bool // the server would keep it beyond the idle timeout
 }
 
-// NewSession prepares a connection for queries, and ends the orphans of its owner. It closes
+// NewSQLSession prepares a connection for queries, and ends the orphans of its owner. It closes
 // conn if that fails.
-func NewSession(ctx context.Context, conn *client.Conn, addr string, owner *Owner, log *slog.Logger) (*Session, error) {
-	s := &Session{Conn: conn, Address: addr, Timeout: 30 * time.Second, owner: owner, log: log, inUse: make(chan struct{}, 1)}
+func NewSQLSession(ctx context.Context, conn *client.Conn, addr string, owner *Owner, log *slog.Logger) (*SQLSession, error) {
+	s := &SQLSession{Conn: conn, Address: addr, Timeout: 30 * time.Second, owner: owner, log: log, inUse: make(chan struct{}, 1)}
 	s.pings = time.AfterFunc(time.Hour, s.keepAlive) // each statement resets it
 	if err := s.setUp(ctx); err != nil {
 		s.Close()
@@ -70,7 +70,7 @@ func NewSession(ctx context.Context, conn *client.Conn, addr string, owner *Owne
 	return s, nil
 }
 
-func (s *Session) setUp(ctx context.Context) error {
+func (s *SQLSession) setUp(ctx context.Context) error {
 	// The timeouts come first, because the connection may be lost at any moment. MariaDB's
 	// limits for idle transactions would override them. Not every server knows the login's collation.
 	_, err := s.Query(ctx, "SET NAMES utf8mb4, SESSION "+timeouts(idleTimeout())+" /*M!100301 , idle_transaction_timeout=0, idle_readonly_transaction_timeout=0 */")
@@ -105,17 +105,17 @@ func (s *Session) setUp(ctx context.Context) error {
 }
 
 // InterruptOn aborts the session's I/O when ctx ends, until stop is called.
-func (s *Session) InterruptOn(ctx context.Context) (stop func() bool) {
+func (s *SQLSession) InterruptOn(ctx context.Context) (stop func() bool) {
 	nc := s.NetConn()
 	return context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
 }
 
 // NetConn returns the socket, from which a dump is read.
-func (s *Session) NetConn() net.Conn { return s.Conn.Conn.Conn }
+func (s *SQLSession) NetConn() net.Conn { return s.Conn.Conn.Conn }
 
 // Close closes the connection. s may be nil. Unlike other methods, Close may be called
 // while the session is in use.
-func (s *Session) Close() {
+func (s *SQLSession) Close() {
 	if s == nil || s.Conn == nil {
 		return
 	}
@@ -129,13 +129,13 @@ func (s *Session) Close() {
 	}
 }
 
-func (s *Session) disconnect() {
+func (s *SQLSession) disconnect() {
 	s.silent.Store(true)
 	mysqldial.Disconnect(s.Conn)
 }
 
 // Query runs a statement. A cancelled context or a slow server makes the session unusable.
-func (s *Session) Query(ctx context.Context, sql string) (Result, error) {
+func (s *SQLSession) Query(ctx context.Context, sql string) (Result, error) {
 	var r *mysql.Result
 	err := s.untilUnlocked(ctx, sql, func() (err error) {
 		r, err = s.Conn.Execute(sql)
@@ -148,7 +148,7 @@ func (s *Session) Query(ctx context.Context, sql string) (Result, error) {
 }
 
 // QuerySupported runs the first of several spellings that the server can parse.
-func (s *Session) QuerySupported(ctx context.Context, spellings ...string) (r Result, err error) {
+func (s *SQLSession) QuerySupported(ctx context.Context, spellings ...string) (r Result, err error) {
 	for _, sql := range spellings {
 		if r, err = s.Query(ctx, sql); ErrorCode(err) != mysql.ER_PARSE_ERROR {
 			break
@@ -159,7 +159,7 @@ func (s *Session) QuerySupported(ctx context.Context, spellings ...string) (r Re
 
 // Each runs a statement and emits the distinct values of its first column, until more
 // returns false. It retains nothing after that, but still drains the result.
-func (s *Session) Each(ctx context.Context, sql string, more func(text string) bool) error {
+func (s *SQLSession) Each(ctx context.Context, sql string, more func(text string) bool) error {
 	enough := false
 	emitted := map[string]bool{} // the statement may be repeated
 	return s.untilUnlocked(ctx, sql, func() error {
@@ -174,7 +174,7 @@ func (s *Session) Each(ctx context.Context, sql string, more func(text string) b
 }
 
 // within calls f, which runs a statement, under the statement timeout.
-func (s *Session) within(ctx context.Context, sql string, f func() error) error {
+func (s *SQLSession) within(ctx context.Context, sql string, f func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (s *Privileges) rivalIn(r tablefilter.Range) (rival tablefilter.Range, foun
 
 // findShadows asks the server about the databases in which grants compete. Their text does
 // not decide it, because SHOW GRANTS merges the grants of roles, which do add up.
-func (s *Session) findShadows(ctx context.Context, sv *Server, p *Privileges) error {
+func (s *SQLSession) findShadows(ctx context.Context, sv *Server, p *Privileges) error {
 	if _, found := p.rivalIn(tablefilter.LikeSchema("%")); !found {
 		return nil
 	}

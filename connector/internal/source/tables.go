@@ -12,12 +12,12 @@ import (
 )
 
 // TableNames lists all tables that the user may see, by schema and name.
-func (s *Session) TableNames(ctx context.Context) (iter.Seq2[string, string], error) {
+func (s *SQLSession) TableNames(ctx context.Context) (iter.Seq2[string, string], error) {
 	return s.namesOfTypes(ctx, "'BASE TABLE','SYSTEM VERSIONED'")
 }
 
 // MatchingViews returns those of the patterns that match a view. It returns none if the query fails.
-func (s *Session) MatchingViews(ctx context.Context, sv *Server, patterns []string) (matching []string) {
+func (s *SQLSession) MatchingViews(ctx context.Context, sv *Server, patterns []string) (matching []string) {
 	if len(patterns) == 0 {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (s *Session) MatchingViews(ctx context.Context, sv *Server, patterns []stri
 	return matching
 }
 
-func (s *Session) namesOfTypes(ctx context.Context, types string) (iter.Seq2[string, string], error) {
+func (s *SQLSession) namesOfTypes(ctx context.Context, types string) (iter.Seq2[string, string], error) {
 	r, err := s.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE IN ("+types+") ORDER BY 1, 2")
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ const CatalogTimeout = 10 * time.Minute
 
 // PrimaryKeys returns the primary key columns of a database's tables. A table
 // that has only other unique indexes has an empty entry.
-func (s *Session) PrimaryKeys(ctx context.Context, database string) (map[ddl.Name][]string, error) {
+func (s *SQLSession) PrimaryKeys(ctx context.Context, database string) (map[ddl.Name][]string, error) {
 	r, err := s.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, COLUMN_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA="+Literal(database)+" ORDER BY SEQ_IN_INDEX")
 	keys := map[ddl.Name][]string{}
 	for i := range r.Rows() {
@@ -68,7 +68,7 @@ func (s *Session) PrimaryKeys(ctx context.Context, database string) (map[ddl.Nam
 }
 
 // Databases lists the databases that the account can see.
-func (s *Session) Databases(ctx context.Context) (names []string, err error) {
+func (s *SQLSession) Databases(ctx context.Context) (names []string, err error) {
 	err = s.Each(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA", func(name string) bool {
 		names = append(names, name)
 		return true
@@ -78,7 +78,7 @@ func (s *Session) Databases(ctx context.Context) (names []string, err error) {
 
 // CapturedDatabases returns the captured databases that exist or that a pattern
 // names without wildcards.
-func (s *Session) CapturedDatabases(ctx context.Context, sv *Server, tables *tablefilter.Filter) (names []string, err error) {
+func (s *SQLSession) CapturedDatabases(ctx context.Context, sv *Server, tables *tablefilter.Filter) (names []string, err error) {
 	add := func(name string) bool {
 		if name != "" && tables.MatchSchema(name) {
 			names = append(names, sv.Folded(name))
@@ -98,7 +98,7 @@ func (s *Session) CapturedDatabases(ctx context.Context, sv *Server, tables *tab
 
 // EmptyDatabase reports whether a database exists and has no tables. It is false if the
 // account's grants could hide some.
-func (s *Session) EmptyDatabase(ctx context.Context, sv *Server, name string) (bool, error) {
+func (s *SQLSession) EmptyDatabase(ctx context.Context, sv *Server, name string) (bool, error) {
 	r, err := s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+Literal(name)+" AND NOT EXISTS "+
 		"(SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED'))")
 	if err != nil || r.Rows() == 0 || sv.Folded(r.Text(0, 0)) != sv.Folded(name) {
@@ -110,7 +110,7 @@ func (s *Session) EmptyDatabase(ctx context.Context, sv *Server, name string) (b
 
 // OnlyEmptyDatabases reports whether patterns spell out their databases, and all are empty.
 // It is false if a query fails.
-func (s *Session) OnlyEmptyDatabases(ctx context.Context, sv *Server, patterns ...string) bool {
+func (s *SQLSession) OnlyEmptyDatabases(ctx context.Context, sv *Server, patterns ...string) bool {
 	filter, _ := tablefilter.New(patterns) // a nil filter spells out none
 	names := filter.Schemas()
 	for _, name := range names {

@@ -24,7 +24,7 @@ const definitionLifetime = time.Minute
 type Definitions map[ddl.Name]*Definition
 
 // Describe loads definitions with a few queries for each database. It omits the tables that need
-// queries of their own; see Session.DefineAll.
+// queries of their own; see SQLSession.DefineAll.
 func (r *Reader) Describe(ctx context.Context, names []ddl.Name) (defs Definitions, err error) {
 	err = r.use(ctx, "", func(l *link) error {
 		defs, err = l.defineAll(ctx, names)

@@ -16,7 +16,7 @@ import (
 const LockWait = 3
 
 // CatalogLockWait is the setting for queries of information_schema. It is short, because no other
-// timeout ends the wait of a dead client. A Session repeats a query that has waited for CatalogLockTimeout.
+// timeout ends the wait of a dead client. An SQLSession repeats a query that has waited for CatalogLockTimeout.
 const (
 	CatalogLockWait    = "lock_wait_timeout=5"
 	CatalogLockTimeout = 4500 * time.Millisecond // allows for a server's fast clock, and exceeds LockWait
@@ -25,7 +25,7 @@ const (
 // link is a session with what a Reader knows about it. Its settings change with its
 // use. Queries that do not choose any must work with all of them.
 type link struct {
-	Session
+	SQLSession
 	reader   *Reader
 	server   Server
 	tag      string // begins its SELECTs, and identifies them in the process list
@@ -51,7 +51,7 @@ func (r *Reader) connect(ctx context.Context, uuid string) (budget.Conn, error) 
 		s.Close()
 		return nil, err
 	}
-	return &link{Session: s, reader: r, server: s.Server(), tag: "SELECT /* binlogmq " + rand.Text() + " */ ", results: newResultReader(s.Conn(), r.MaxRow)}, nil
+	return &link{SQLSession: s, reader: r, server: s.Server(), tag: "SELECT /* binlogmq " + rand.Text() + " */ ", results: newResultReader(s.Conn(), r.MaxRow)}, nil
 }
 
 // Origin implements budget.Conn.
@@ -59,9 +59,9 @@ func (l *link) Origin() budget.Origin {
 	return budget.Origin{Address: l.server.Address, UUID: l.server.UUID, Limit: l.server.ConnectionLimit}
 }
 
-// Query is Session.Query, and notes a lost connection.
+// Query is SQLSession.Query, and notes a lost connection.
 func (l *link) Query(ctx context.Context, sql string) ([][]string, error) {
-	rows, err := l.Session.Query(ctx, sql)
+	rows, err := l.SQLSession.Query(ctx, sql)
 	l.broken = l.broken || err != nil && mysqldial.ServerCode(err) == 0
 	return rows, err
 }
@@ -88,7 +88,7 @@ func (l *link) apply(ctx context.Context, settings string) error {
 	return err
 }
 
-// forMetadata restores the settings of a new Session.
+// forMetadata restores the settings of a new SQLSession.
 func (l *link) forMetadata(ctx context.Context) error {
 	return l.apply(ctx, "SET SESSION character_set_results=utf8mb4, time_zone='+00:00', sql_mode=0, "+CatalogLockWait+l.timeoutSetting(0))
 }

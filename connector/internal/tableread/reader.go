@@ -18,7 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// Server describes the server of a Session.
+// Server describes the server of an SQLSession.
 type Server struct {
 	ddl.Server
 	Address string
@@ -31,8 +31,8 @@ type Server struct {
 	ConnectionLimit   int    // of the account; 0: none
 }
 
-// Session is one connection to the source. A canceled query makes it unusable.
-type Session interface {
+// SQLSession is one connection to the source. A canceled query makes it unusable.
+type SQLSession interface {
 	Server() Server
 	Conn() *client.Conn
 	// Reserve must precede the use of Conn. It keeps pings off it until release is called.
@@ -74,9 +74,9 @@ type Reader struct {
 
 	// Connect opens a session with the server that has this UUID, or with the
 	// current source for "".
-	Connect func(ctx context.Context, uuid string) (Session, error)
+	Connect func(ctx context.Context, uuid string) (SQLSession, error)
 	// Adopt makes a session that another Reader of the Budget has opened use this one's rules.
-	Adopt func(Session)
+	Adopt func(SQLSession)
 }
 
 // Close closes the connections that are not in use. The next call connects again.
@@ -113,18 +113,18 @@ func (r *Reader) linkOf(lease *budget.Lease) *link {
 	l := lease.Conn.(*link)
 	if l.reader != r {
 		l.reader = r
-		r.Adopt(l.Session)
+		r.Adopt(l.SQLSession)
 	}
 	return l
 }
 
 // Inspect calls f with a session of the current source that has the settings of a new one.
-func (r *Reader) Inspect(ctx context.Context, f func(Session) error) error {
+func (r *Reader) Inspect(ctx context.Context, f func(SQLSession) error) error {
 	return r.use(ctx, "", func(l *link) error {
 		if err := l.forMetadata(ctx); err != nil {
 			return err
 		}
-		err := f(l.Session)
+		err := f(l.SQLSession)
 		l.broken = l.broken || err != nil
 		return err
 	})
@@ -177,7 +177,7 @@ func (r *Reader) BinlogEnd(ctx context.Context, uuid string) (end event.Position
 
 // End returns the end of the binlog with its GTIDs, on the server that rows are read from.
 func (r *Reader) End(ctx context.Context) (end event.Position, err error) {
-	err = r.Inspect(ctx, func(s Session) error {
+	err = r.Inspect(ctx, func(s SQLSession) error {
 		end, err = s.End(ctx)
 		return err
 	})

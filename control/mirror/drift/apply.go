@@ -36,7 +36,7 @@ type Effect struct {
 	Err     error       // the input was refused, and nothing has changed
 }
 
-// Apply changes a ledger for an input. now is its stamp.
+// Apply changes a ledger for an input. now is its timestamp.
 func Apply(l *Ledger, input Input, now time.Time) Effect {
 	c := change{Ledger: l, now: now}
 	input.apply(&c)
@@ -199,7 +199,7 @@ func (l *Ledger) dueOf(table SinkTable) time.Time {
 	return time.Time{}
 }
 
-// setDue asks for a scan that begins after a stamp. A loaded entry stands for any stamp up
+// setDue asks for a scan that begins after a timestamp. A loaded entry stands for any timestamp up
 // to the load, so only the first needs a write.
 func (c *change) setDue(table SinkTable, at time.Time) {
 	e := c.edit(table, Unchanged)
@@ -246,7 +246,7 @@ func (c *change) forgetFill(sink string) {
 	}
 }
 
-// resolve clears the events of some records that were read up to a stamp. A record with later
+// resolve clears the events of some records that were read up to a timestamp. A record with later
 // events remains, but its approval ends. One with unreachable keys stays as it is.
 func (c *change) resolve(records iter.Seq[*Record], upTo time.Time) {
 	for _, r := range slices.Collect(records) {
@@ -265,14 +265,14 @@ func (c *change) resolve(records iter.Seq[*Record], upTo time.Time) {
 	}
 }
 
-// isLate reports whether a result that began at a stamp must be ignored, because a later scan or
+// isLate reports whether a result that began at a timestamp must be ignored, because a later scan or
 // choice has already judged the table. Other results change only what is older than they are.
 func (c *change) isLate(table SinkTable, began time.Time) bool {
 	e := c.entries[table]
 	return e != nil && e.Checked.After(began)
 }
 
-// settle clears all doubts about a table up to a stamp, and its obstacle.
+// settle clears all doubts about a table up to a timestamp, and its obstacle.
 func (c *change) settle(table SinkTable, upTo time.Time) {
 	c.resolve(c.own(table), upTo)
 	e := c.edit(table, SaveLater)
@@ -296,7 +296,7 @@ func (c *change) settleScan(table SinkTable, began time.Time) {
 	c.keepUnreachable(table, began)
 }
 
-// scanned notes that the table was looked at as a whole, as it was at a stamp.
+// scanned notes that the table was looked at as a whole, as it was at a timestamp.
 func (c *change) scanned(e *Entry, began time.Time) {
 	e.Checked = later(e.Checked, began)
 	if !e.Due.After(began) {
@@ -315,7 +315,7 @@ func (c *change) scanned(e *Entry, began time.Time) {
 	}
 }
 
-// block gives a table an obstacle. Its records remain, but the events up to a stamp need no
+// block gives a table an obstacle. Its records remain, but the events up to a timestamp need no
 // further scan. The first record has the deletes that wait.
 func (c *change) block(table SinkTable, upTo time.Time, v Verdict, waiting int64) {
 	before := c.Of(table, "")

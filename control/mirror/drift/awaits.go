@@ -13,7 +13,7 @@ const (
 )
 
 // awaits returns what a table's topic needs before a copy of it is complete, or "". With
-// AwaitsRepair, the events up to the returned stamp are repaired. That stamp also advances for a
+// AwaitsRepair, the events up to the returned timestamp are repaired. That timestamp also advances for a
 // table that constant cascades keep at "repairing".
 //
 // An audit or a scan after a break does not count, because no difference is known.

@@ -11,7 +11,7 @@ import (
 func TestAwaits(t *testing.T) {
 	table := SinkTable{Sink: "s", Schema: "shop", Table: "orders"}
 	settings := Settings{AutoRepair: true, Mirror: true, HasTopics: true}
-	// The nth input of a case has the stamp n, and a scan begins just before its own.
+	// The nth input of a case has the timestamp n, and a scan begins just before its own.
 	second := func(n int64) time.Time { return time.Unix(n, 0) }
 	attempt := func(n int64) Attempt {
 		return Attempt{Table: table, Began: second(n), Started: second(n), Settings: settings}

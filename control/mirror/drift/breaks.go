@@ -62,7 +62,7 @@ func (in ServerObserved) apply(c *change) {
 	}
 }
 
-// isBrokenSince reports whether the sink's stream has had a break after a stamp.
+// isBrokenSince reports whether the sink's stream has had a break after a timestamp.
 func (t *Table) isBrokenSince(at time.Time) bool { return t.All.Break.At.After(at) }
 
 // awaitsRound reports whether the current round has yet to compare the table.

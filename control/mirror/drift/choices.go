@@ -61,7 +61,7 @@ func (t *Table) hadRecordsAt(at time.Time) bool {
 	return slices.ContainsFunc(t.Records, func(r Record) bool { return !r.Since.After(at) })
 }
 
-// clamp returns the current stamp in place of a client's that is missing or in the future.
+// clamp returns the current timestamp in place of a client's that is missing or in the future.
 func (c *change) clamp(at time.Time) time.Time {
 	if at.IsZero() || at.After(c.now) {
 		return c.now
@@ -69,7 +69,7 @@ func (c *change) clamp(at time.Time) time.Time {
 	return at
 }
 
-// Acknowledged clears the doubts up to a stamp, and leaves their tables unchecked.
+// Acknowledged clears the doubts up to a timestamp, and leaves their tables unchecked.
 type Acknowledged struct {
 	Scope
 	UpTo       time.Time

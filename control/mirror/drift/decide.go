@@ -18,7 +18,7 @@ type Decision struct {
 	Fix    Fix
 
 	Work     Work
-	At       time.Time // the stamp from which a Scan is due
+	At       time.Time // the timestamp from which a Scan is due
 	ReadOnly bool      // the Scan may repair nothing
 }
 

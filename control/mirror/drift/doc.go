@@ -71,7 +71,7 @@
 //
 // # Why it is right
 //
-// Every input has a stamp from a [Clock], which never goes back. A comparison has the stamp
+// Every input has a timestamp from a [Clock], which never goes back. A comparison has the timestamp
 // of its beginning, and clears only what is older. It is ignored if a later one has already
 // reported. Three rules follow, which model_test.go checks with every input, under
 // crashes, reloads, late results and clock steps.

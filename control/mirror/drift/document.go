@@ -48,9 +48,9 @@ type savedEntry struct {
 	Incomparable bool `json:"uncovered,omitempty"` // release 0.3 saved only this, and no obstacle
 }
 
-// Newest returns the latest stamp in the document.
+// Newest returns the latest timestamp in the document.
 func (d *Document) Newest() (newest time.Time) {
-	note := func(stamps ...time.Time) { newest = later(newest, slices.MaxFunc(stamps, time.Time.Compare)) }
+	note := func(timestamps ...time.Time) { newest = later(newest, slices.MaxFunc(timestamps, time.Time.Compare)) }
 	for i := range d.Records {
 		note(d.Records[i].Since)
 	}
@@ -67,7 +67,7 @@ func (d *Document) Newest() (newest time.Time) {
 	return newest
 }
 
-// Decode returns the ledger of a document. now must follow its newest stamp. Whatever was
+// Decode returns the ledger of a document. now must follow its newest timestamp. Whatever was
 // repeated without a write may have happened until then.
 func Decode(d *Document, now time.Time) (*Ledger, error) {
 	if d.Version > version {

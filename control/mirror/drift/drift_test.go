@@ -18,7 +18,7 @@ var (
 	items  = SinkTable{"k", "db", "items"}
 )
 
-// fixture is a ledger with a clock that advances a second for each stamp.
+// fixture is a ledger with a clock that advances a second for each timestamp.
 type fixture struct {
 	*Ledger
 	t    *testing.T

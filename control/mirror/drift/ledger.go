@@ -107,7 +107,7 @@ func (l *Ledger) AwaitingRows(sink string) (tables []SinkTable) {
 }
 
 // NextScan returns the table that has waited longest, among those of a sink with records of their
-// own whose scan is due at a stamp. It returns nil if there is none that is eligible.
+// own whose scan is due at a timestamp. It returns nil if there is none that is eligible.
 func (l *Ledger) NextScan(sink string, s Settings, now time.Time, eligible func(*Table) bool) (first *Table) {
 	var unknown Entry
 	for r := range l.records.all() {
@@ -262,12 +262,12 @@ func (t *Table) HasPending(cause event.DriftCause) bool {
 	return slices.ContainsFunc(t.Records, func(r Record) bool { return r.Needs != Nothing && r.Cause == cause })
 }
 
-// HasSince reports whether an event with a cause was read after a stamp.
+// HasSince reports whether an event with a cause was read after a timestamp.
 func (t *Table) HasSince(cause event.DriftCause, since time.Time) bool {
 	return slices.ContainsFunc(t.Records, func(r Record) bool { return r.Cause == cause && r.Last.After(since) })
 }
 
-// NeedsScanAfter reports whether a scan that began at a stamp was too early for the table's doubts.
+// NeedsScanAfter reports whether a scan that began at a timestamp was too early for the table's doubts.
 func (t *Table) NeedsScanAfter(began time.Time) bool {
 	return t.Due.After(began) || slices.ContainsFunc(t.Records, func(r Record) bool { return r.Needs == Scan && r.Last.After(began) })
 }
@@ -290,7 +290,7 @@ func (t *Table) NeedsFill(s Settings) bool {
 // settingsSince returns when the settings that the table's proof rests on last changed.
 func (t *Table) settingsSince() time.Time { return later(t.All.Output.Since, t.Changed) }
 
-// IsReconfiguredSince reports whether the settings at a stamp no longer apply to the table.
+// IsReconfiguredSince reports whether the settings at a timestamp no longer apply to the table.
 func (t *Table) IsReconfiguredSince(at time.Time) bool {
 	return t.Unpublished || t.settingsSince().After(at)
 }

@@ -26,7 +26,7 @@ var mirror = Settings{AutoRepair: true, Mirror: true, HasTopics: true, Delay: 30
 
 // flaw is one way in which a topic differs from its table, or may.
 type flaw struct {
-	step     int   // when it arose; the model orders by steps, never by stamps
+	step     int   // when it arose; the model orders by steps, never by timestamps
 	extra    int64 // keys without a row
 	known    bool  // the ledger was told
 	keyed    bool  // a cascade whose parent keys are kept
@@ -125,7 +125,7 @@ func (w *world) failf(format string, args ...any) {
 	w.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), strings.Join(slices.Compact(lines), "\n"))
 }
 
-func (w *world) now() time.Time { return w.clock.Stamp(w.wall, w.uptime) }
+func (w *world) now() time.Time { return w.clock.Timestamp(w.wall, w.uptime) }
 
 func (w *world) pass(d time.Duration) {
 	w.wall, w.uptime, w.elapsed = w.wall.Add(d), w.uptime+d, w.elapsed+d

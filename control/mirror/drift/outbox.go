@@ -52,7 +52,7 @@ func (c *change) findOutbox(like *Record) *Record {
 	return nil
 }
 
-// resolveOutboxes clears the gaps of some outboxes up to a stamp. A record with later ones remains.
+// resolveOutboxes clears the gaps of some outboxes up to a timestamp. A record with later ones remains.
 func (c *change) resolveOutboxes(selects func(SinkTable) bool, upTo time.Time) {
 	selected := func(r *Record) bool { return selects(r.SinkTable) && !r.Since.After(upTo) }
 	for _, r := range slices.Collect(editRecords(c.outboxes.byAge, selected)) {

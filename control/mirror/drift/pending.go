@@ -13,7 +13,7 @@ func (l *Ledger) CannotList(sink string) bool {
 	return whole != nil && (whole.Obstacle == NotComparable || whole.Obstacle == Failing)
 }
 
-// Promised returns the records from between two stamps that promise a scan of one table, oldest first.
+// Promised returns the records from between two timestamps that promise a scan of one table, oldest first.
 func (l *Ledger) Promised(sink string, s Settings, after, upTo time.Time) (records []Record) {
 	for r := range l.records.all() {
 		isNew := r.Sink == sink && r.Since.After(after) && !r.Since.After(upTo)
@@ -30,7 +30,7 @@ func (l *Ledger) Promised(sink string, s Settings, after, upTo time.Time) (recor
 	return records
 }
 
-// HasWorkBefore reports whether a scan or repair that was due at a stamp is unfinished.
+// HasWorkBefore reports whether a scan or repair that was due at a timestamp is unfinished.
 func (l *Ledger) HasWorkBefore(sink string, s Settings, cutoff time.Time) bool {
 	if all := l.sinks[sink]; all.Auditing && all.AuditStarted.Before(cutoff) {
 		return true

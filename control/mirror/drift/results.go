@@ -26,13 +26,13 @@ const (
 type Attempt struct {
 	Table    SinkTable
 	Topic    string
-	Began    time.Time // it has seen everything that happened before this stamp
-	Started  time.Time // it has the settings that applied at this stamp
+	Began    time.Time // it has seen everything that happened before this timestamp
+	Started  time.Time // it has the settings that applied at this timestamp
 	ReadOnly bool      // see Decision
 	Settings Settings
 }
 
-// HasNewsAfter reports whether a scan that began at a stamp would leave a doubt that a later one clears.
+// HasNewsAfter reports whether a scan that began at a timestamp would leave a doubt that a later one clears.
 func (t *Table) HasNewsAfter(began time.Time) bool {
 	return t.NeedsScanAfter(began) || t.Void.At.After(began) || t.Partial.Last.After(began) || t.Checked.After(began)
 }
@@ -282,7 +282,7 @@ func (in Failed) apply(c *change) {
 	c.save(SaveNow)
 }
 
-// KeysRepaired clears a table's cascades up to a stamp, after their parent keys were repaired.
+// KeysRepaired clears a table's cascades up to a timestamp, after their parent keys were repaired.
 type KeysRepaired struct {
 	Table SinkTable
 	UpTo  time.Time

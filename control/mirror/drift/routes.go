@@ -2,7 +2,7 @@ package drift
 
 import "time"
 
-// Routes returns the tables of a sink with their topics, and the stamp of their listing. Before the
+// Routes returns the tables of a sink with their topics, and the timestamp of their listing. Before the
 // first listing it returns those that were compared, unless the caller has them already.
 func (l *Ledger) Routes(sink string, hasCompared bool) (tables []ListedTable, listed time.Time) {
 	if listing, running := l.listed[sink]; running || hasCompared {

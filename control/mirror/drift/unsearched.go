@@ -14,7 +14,7 @@ type Unsearched struct{ Table SinkTable }
 
 func (in Unsearched) apply(c *change) {
 	e := c.edit(in.Table, Unchanged)
-	if e.Unsearched.IsZero() { // a loaded stamp stands for any up to the load
+	if e.Unsearched.IsZero() { // a loaded timestamp stands for any up to the load
 		c.save(SaveNow)
 	}
 	e.Unsearched = c.now

@@ -42,7 +42,7 @@ func (s *scan) admit(topic string) bool {
 		return troubled || !s.isDue(t) || drift.Decide(t, s.settings).ReadOnly
 	}
 	fits := len(s.tables)+len(tables) <= verify.BatchTables && len(s.topics) < s.topicsAtOnce()
-	if topic == "" || !fits || !s.schedule.lane.admits(topic) || s.schedule.batched[topic] || slices.ContainsFunc(tables, needsOwnScan) {
+	if topic == "" || !fits || !s.schedule.slot.admits(topic) || s.schedule.batched[topic] || slices.ContainsFunc(tables, needsOwnScan) {
 		return false
 	}
 	s.topics = append(s.topics, topic)

@@ -61,7 +61,7 @@ type roundRetry struct {
 
 // run works until ctx ends. The keys that still wait remain for the next pipeline.
 func (w *cascadeWorker) run(ctx context.Context) {
-	w.pacer = newLanePacer()
+	w.pacer = newSlotPacer()
 	defer w.stop()
 	timer := time.NewTimer(minPause)
 	defer timer.Stop()

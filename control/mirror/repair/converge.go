@@ -113,7 +113,7 @@ func (c *convergence) publish(ctx context.Context, r *verify.Request) error {
 		return err
 	}
 	if c.scan != nil && len(r.Keys) == 0 { // the stream reads rows on the comparison's behalf
-		defer c.scan.schedule.lane.pacer.idle()
+		defer c.scan.schedule.slot.pacer.idle()
 	} else if c.scan != nil {
 		defer c.scan.discountOutage(ctx)()
 	}

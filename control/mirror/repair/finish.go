@@ -46,7 +46,7 @@ func (f *Finish) skip(sink string) {
 // reviewFinish records the result of the sink, once one is wanted and known.
 func (s *schedule) reviewFinish(ctx context.Context) {
 	f, began := s.Host.Finish(), time.Now()
-	if f == nil || s.lane.passes || began.Before(s.finishing.notBefore) {
+	if f == nil || s.slot.passes || began.Before(s.finishing.notBefore) {
 		return
 	}
 	switch done, _ := f.Result(s.sink.Name); {

@@ -19,7 +19,7 @@ const burst = 5 * time.Second
 
 // Pacer lets a process run one comparison at a time, for a share of the time. Small ones can pass a long one.
 type Pacer struct {
-	passing  passingLane
+	passing  passingSlot
 	steps    atomic.Int64
 	running  atomic.Pointer[running]
 	indexing sync.Map         // from indexProgress to admin.Comparison
@@ -39,13 +39,13 @@ type running struct {
 
 // NewPacer returns the Pacer of a process.
 func NewPacer() *Pacer {
-	p := newLanePacer()
-	p.passing.pacer = newLanePacer()
+	p := newSlotPacer()
+	p.passing.pacer = newSlotPacer()
 	return p
 }
 
-// newLanePacer returns a Pacer that nothing passes.
-func newLanePacer() *Pacer { return &Pacer{turn: cancelable.NewMutex(), last: time.Now()} }
+// newSlotPacer returns a Pacer that nothing passes.
+func newSlotPacer() *Pacer { return &Pacer{turn: cancelable.NewMutex(), last: time.Now()} }
 
 // Steps returns a number that grows while any comparison or repair makes progress.
 func (p *Pacer) Steps() int64 { return p.steps.Load() }

@@ -17,12 +17,12 @@ const (
 	maxPassing = 50_000
 )
 
-// passingLane runs small scans, one at a time, alongside a long one. Each side then gets half of the
+// passingSlot runs small scans, one at a time, alongside a long one. Each side then gets half of the
 // load, so neither starves the other.
-type passingLane struct {
+type passingSlot struct {
 	pacer   *Pacer
 	leading atomic.Pointer[leadingScan] // nil between scans
-	paidAt  atomic.Int64                // when pauses will have made up for the lane's work, in Unix nanoseconds
+	paidAt  atomic.Int64                // when pauses will have made up for the scan slot's work, in Unix nanoseconds
 }
 
 // leadingScan is the scan that has the process's turn.
@@ -35,26 +35,26 @@ func (l *leadingScan) canBePassed() bool {
 	return l != nil && !l.topics[""] && time.Since(l.began) >= passAfter
 }
 
-// lane is a schedule's right to run scans: in the process's turn, or while it passes a long scan.
-type lane struct {
+// scanSlot is a schedule's right to run scans: in the process's turn, or while it passes a long scan.
+type scanSlot struct {
 	pacer   *Pacer
-	passing *passingLane
+	passing *passingSlot
 	passes  bool
 	large   map[string]bool // the topics that were too large to pass
 }
 
-func newLane(process *Pacer, passes bool) lane {
-	l := lane{pacer: process, passing: &process.passing, passes: passes, large: map[string]bool{}}
+func newScanSlot(process *Pacer, passes bool) scanSlot {
+	l := scanSlot{pacer: process, passing: &process.passing, passes: passes, large: map[string]bool{}}
 	if passes {
 		l.pacer = process.passing.pacer
 	}
 	return l
 }
 
-func (l *lane) isOpen() bool { return !l.passes || l.passing.leading.Load().canBePassed() }
+func (l *scanSlot) isOpen() bool { return !l.passes || l.passing.leading.Load().canBePassed() }
 
-// admits keeps two scans from working on one topic. Its answer lasts once the lane is acquired.
-func (l *lane) admits(topic string) bool {
+// admits keeps two scans from working on one topic. Its answer lasts once the scan slot is acquired.
+func (l *scanSlot) admits(topic string) bool {
 	if !l.passes {
 		return true
 	}
@@ -62,8 +62,8 @@ func (l *lane) admits(topic string) bool {
 	return leading.canBePassed() && topic != "" && !leading.topics[topic] && !l.large[topic]
 }
 
-// acquire waits for the lane. A leading scan also waits for the one that has passed its predecessor.
-func (l *lane) acquire(ctx context.Context) (release func(), err error) {
+// acquire waits for the scan slot. A leading scan also waits for the one that has passed its predecessor.
+func (l *scanSlot) acquire(ctx context.Context) (release func(), err error) {
 	release, err = l.pacer.acquire(ctx)
 	if err != nil || l.passes {
 		return release, err
@@ -77,7 +77,7 @@ func (l *lane) acquire(ctx context.Context) (release func(), err error) {
 }
 
 // enter returns the progress callback of a scan. That cancels one which is too large to pass.
-func (l *lane) enter(ctx context.Context, s *scan, cancel func()) (pace func(verify.Progress), leave func()) {
+func (l *scanSlot) enter(ctx context.Context, s *scan, cancel func()) (pace func(verify.Progress), leave func()) {
 	topics := map[string]bool{}
 	for table := range s.tables {
 		topics[s.schedule.topicOf(s.Drifts.Of(table, ""))] = true

@@ -76,9 +76,9 @@ func (s *scan) attempt(table drift.SinkTable, topic string, began time.Time) dri
 }
 
 func (s *scan) run(ctx context.Context) {
-	ctx, cancel := context.WithCancel(s.schedule.lane.pacer.network.Attach(ctx))
+	ctx, cancel := context.WithCancel(s.schedule.slot.pacer.network.Attach(ctx))
 	defer cancel()
-	pace, leave := s.schedule.lane.enter(ctx, s, cancel)
+	pace, leave := s.schedule.slot.enter(ctx, s, cancel)
 	defer leave()
 	s.schedule.pace = pace
 	var failed map[drift.SinkTable]error
@@ -156,7 +156,7 @@ func (s *scan) awaitSink(ctx context.Context) error {
 		case time.Since(began) > sinkWait:
 			return errNotReady
 		}
-		s.schedule.lane.pacer.idle()
+		s.schedule.slot.pacer.idle()
 		if err := s.sleep(ctx); err != nil {
 			return err
 		}
@@ -175,7 +175,7 @@ func (s *scan) discountOutage(ctx context.Context) (stop func()) {
 	return func() {
 		stopWatching()
 		if interrupted {
-			s.schedule.lane.pacer.idle()
+			s.schedule.slot.pacer.idle()
 		}
 	}
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
-// schedule picks and runs the scans of one sink in one lane.
+// schedule picks and runs the scans of one sink in one scan slot.
 type schedule struct {
 	*watcher // it changes only between scans
 	worker   *sinkWorker
 	list     *tableList // as of the current step
 	conn     connection
-	lane     lane
+	slot     scanSlot
 
 	running admin.Comparison      // the zero value between scans
 	pace    func(verify.Progress) // of the running scan
@@ -38,7 +38,7 @@ type schedule struct {
 }
 
 func newSchedule(w *sinkWorker, passes bool) *schedule {
-	return &schedule{watcher: w.current(), worker: w, lane: newLane(w.current().Pacer, passes), batched: map[string]bool{}}
+	return &schedule{watcher: w.current(), worker: w, slot: newScanSlot(w.current().Pacer, passes), batched: map[string]bool{}}
 }
 
 // sweep is the progress of going through all tables.
@@ -73,7 +73,7 @@ func (s *schedule) show(at verify.Progress) {
 	}
 	c := &s.running
 	setProgress(c, at)
-	s.lane.pacer.running.Store(&running{s.destination.Name, s.sink.Name, *c})
+	s.slot.pacer.running.Store(&running{s.destination.Name, s.sink.Name, *c})
 	if c.Passes > 1 && s.warned.Add(c.Tables[0]) {
 		s.log.Warn("a comparison needs several passes, and each reads the whole table and topic", "table", c.Tables[0], "passes", c.Passes, "hint", s.Space.Fix())
 	}
@@ -86,9 +86,9 @@ const refusalPause = 5 * time.Second
 func (s *schedule) step(ctx context.Context) bool {
 	if s.worker.current() != s.watcher {
 		s.conn.close()
-		*s = *newSchedule(s.worker, s.lane.passes)
+		*s = *newSchedule(s.worker, s.slot.passes)
 	}
-	if !s.lane.isOpen() || time.Since(s.refused) < refusalPause {
+	if !s.slot.isOpen() || time.Since(s.refused) < refusalPause {
 		return false
 	}
 	s.list = s.tables.Load()
@@ -102,14 +102,14 @@ func (s *schedule) step(ctx context.Context) bool {
 		return false
 	}
 	wasDue := s.isDue(s.Drifts.Of(table, s.list.topicOf[table])) // a probe is early
-	release, err := s.lane.acquire(ctx)
+	release, err := s.slot.acquire(ctx)
 	if err != nil {
 		return false
 	}
 	defer release()
 	// Other sinks may have had the turn for hours.
 	stillWanted := !wasDue || s.isDue(s.Drifts.Of(table, s.list.topicOf[table]))
-	if !stillWanted || !s.lane.admits(s.topicOf(s.Drifts.Of(table, ""))) || s.worker.current() != s.watcher {
+	if !stillWanted || !s.slot.admits(s.topicOf(s.Drifts.Of(table, ""))) || s.worker.current() != s.watcher {
 		return true
 	}
 	next := s.newBatch(table, started)
@@ -164,7 +164,7 @@ func (s *schedule) nextRecorded() (table drift.SinkTable, due bool) {
 	first := s.Drifts.NextScan(s.sink.Name, s.settings, func(t *drift.Table) bool {
 		_, listed := s.list.topicOf[t.SinkTable]
 		topicIsKnown := listed || !s.list.mayLack(t.Records[0].Since, s.Drifts)
-		return topicIsKnown && s.lane.admits(s.topicOf(t))
+		return topicIsKnown && s.slot.admits(s.topicOf(t))
 	})
 	if first == nil {
 		return table, false
@@ -182,7 +182,7 @@ func (s *schedule) nextInSweep() (table drift.SinkTable, due bool) {
 	for all := s.list.all; s.sweep.next < 2*len(all); s.sweep.next++ {
 		// Small tables come first, so the topics that batches leave wait for the second round.
 		t, second := all[s.sweep.next%len(all)], s.sweep.next >= len(all)
-		if s.batched[t.Topic] == second && s.lane.admits(t.Topic) && s.isDue(s.Drifts.Of(t.SinkTable, t.Topic)) {
+		if s.batched[t.Topic] == second && s.slot.admits(t.Topic) && s.isDue(s.Drifts.Of(t.SinkTable, t.Topic)) {
 			return t.SinkTable, true
 		}
 	}

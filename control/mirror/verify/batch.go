@@ -8,7 +8,7 @@ import (
 // batch reads some topics and their tables in the order that makes them comparable. The proof
 // rests on its waits, which all its tables share.
 type batch struct {
-	session      *session
+	env          *environment
 	contents     batchContents
 	compared     func(schema, table string) bool
 	snapshotsEnd int64 // see topicReader
@@ -35,7 +35,7 @@ func (b *batch) read(ctx context.Context, scanned *time.Time) error {
 	}
 	// What happens to a topic while it is read must count as newer than the result.
 	if scanned.IsZero() {
-		*scanned = b.session.opts.Drift.Now()
+		*scanned = b.env.opts.Drift.Now()
 	}
 	if err := b.contents.readMessages(ctx, phaseEarlier); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (b *batch) read(ctx context.Context, scanned *time.Time) error {
 func (b *batch) scanAndCatchUp(ctx context.Context) error {
 	// A change can be published before SELECT sees it. No row may be older than
 	// the messages read so far.
-	if err := b.session.source.WaitVisible(ctx); err != nil {
+	if err := b.env.source.WaitVisible(ctx); err != nil {
 		return err
 	}
 	if err := b.contents.readTables(ctx); err != nil {
@@ -63,18 +63,18 @@ func (b *batch) scanAndCatchUp(ctx context.Context) error {
 }
 
 func (b *batch) awaitSink(ctx context.Context) error {
-	return b.session.awaitPublished(ctx, b.compared, b.snapshotsEnd)
+	return b.env.awaitPublished(ctx, b.compared, b.snapshotsEnd)
 }
 
 func (b *batch) afterScan(ctx context.Context) error {
-	opts := &b.session.opts
+	opts := &b.env.opts
 	// The command cannot hurry a cascade's repair, so it waits only once there are suspects.
 	tooEarly := b.screens && opts.Automatic == nil
 	if opts.AfterScan == nil || b.nominated || tooEarly {
 		return nil
 	}
 	opts.Progress(Progress{Step: "waiting for the stream"})
-	end, err := b.session.binlogEnd(ctx)
+	end, err := b.env.binlogEnd(ctx)
 	if err != nil {
 		return err
 	}

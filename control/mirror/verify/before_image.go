@@ -11,8 +11,8 @@ import (
 // surfaceHiddenValues moves the values that column rules hide by now from a message's before image
 // into its row, so that it differs. Only a newer message lets compaction remove them.
 func (c *topicReader) surfaceHiddenValues(t *table, m *entry, value *message.Value) {
-	predatesMasks := t.masks() && m.time < c.session.saved.SettingsSince.UnixMilli()
-	mayOmitExcluded := t.hides && c.session.format.omitsNulls // other rows have the field, and so differ
+	predatesMasks := t.masks() && m.time < c.env.saved.SettingsSince.UnixMilli()
+	mayOmitExcluded := t.hides && c.env.format.omitsNulls // other rows have the field, and so differ
 	if !predatesMasks && !mayOmitExcluded {
 		return
 	}
@@ -34,10 +34,10 @@ func (c *topicReader) surfaceHiddenValues(t *table, m *entry, value *message.Val
 // too, which is harmless, because the row has the same one.
 func (c *topicReader) breaksRule(t *table, column *event.Column, f *message.Field) bool {
 	if !column.Masked {
-		return c.session.format.Length(column, f) > column.TruncatedTo
+		return c.env.format.Length(column, f) > column.TruncatedTo
 	}
 	// A token can look like a hash. So the first repair after a change of settings trusts none.
-	if c.session.opts.Automatic != nil && !t.wasEqual {
+	if c.env.opts.Automatic != nil && !t.wasEqual {
 		return true
 	}
 	text := bytes.Trim(f.Value, `"`)

@@ -45,7 +45,7 @@ type Parents struct {
 
 // OpenChild describes a table of graph.
 func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name foreignkey.Table) (*Child, error) {
-	s, err := v.session.prepare(ctx, func(n connector.TableName) bool { return graphName(n) == name })
+	s, err := v.env.prepare(ctx, func(n connector.TableName) bool { return graphName(n) == name })
 	switch {
 	case err != nil:
 		return nil, err
@@ -56,7 +56,7 @@ func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name 
 	case s.tables[0].result.Err != nil:
 		return nil, s.tables[0].result.Err
 	}
-	c, err := v.session.describeChild(ctx, graph, s.tables[0])
+	c, err := v.env.describeChild(ctx, graph, s.tables[0])
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (c *childColumns) describeNulls(omitted bool) string {
 // openSiblings describes the other tables of the topic that have foreign keys. It leaves out those
 // that it cannot read now, because their own cascades will try again and report the cause.
 func (c *Child) openSiblings(ctx context.Context) (siblings []*Child, _ error) {
-	s := c.topicReader.session
+	s := c.topicReader.env
 	wanted := s.routedTo(c.Topic())
 	maps.DeleteFunc(wanted, func(n connector.TableName, _ bool) bool {
 		return n == c.Name() || len(c.graph.ByChild[graphName(n)]) == 0
@@ -195,7 +195,7 @@ func (c *Child) NewSearch(ctx context.Context, p *Parents) (_ *Search, err error
 		return nil, err
 	}
 	for values := range slices.Chunk(p.Values, indexBatch) {
-		parents, err := c.referring[s.key].hash(ctx, c.topicReader.session.source, values)
+		parents, err := c.referring[s.key].hash(ctx, c.topicReader.env.source, values)
 		if err != nil {
 			return nil, err
 		}

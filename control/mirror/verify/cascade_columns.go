@@ -84,7 +84,7 @@ func (s *shaper) describeColumns(ctx context.Context, t *table, names []string) 
 	if k.err = CheckIndexable(s.sink, &t.layout, names); k.err != nil {
 		return k, nil
 	}
-	format := s.format.Format // a copy, so that an index does not keep the session's encoders
+	format := s.format.Format // a copy, so that an index does not keep the environment's encoders
 	marked := timeformat.MarkKeys(t.definition, t.layout.Key...)
 	for _, name := range names {
 		i := transform.FindColumn(t.definition, name)

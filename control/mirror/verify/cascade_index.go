@@ -113,7 +113,7 @@ func (x *TopicIndex) rewind(joined []*Child) {
 // Follow reads the topic of x up to its end, and removes the tables that the sink no longer
 // publishes to it. It describes no table.
 func (v *Verifier) Follow(ctx context.Context, x *TopicIndex) error {
-	s, err := v.session.prepare(ctx, func(connector.TableName) bool { return false })
+	s, err := v.env.prepare(ctx, func(connector.TableName) bool { return false })
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (v *Verifier) Follow(ctx context.Context, x *TopicIndex) error {
 	if err := x.read(ctx, newTopicReader(s, &topic{name: x.topic, tables: x.tables.identities})); err != nil {
 		return err
 	}
-	if err := x.tables.keep(v.session.routedTo(x.topic)); err != nil {
+	if err := x.tables.keep(v.env.routedTo(x.topic)); err != nil {
 		return err
 	}
 	if x.Tables() == 0 {
@@ -134,11 +134,11 @@ func (v *Verifier) Follow(ctx context.Context, x *TopicIndex) error {
 
 // HasNews reports whether the topic of x may have messages that x lacks. It does not ask the source.
 func (v *Verifier) HasNews(ctx context.Context, x *TopicIndex) bool {
-	ctx, cancel := context.WithTimeout(ctx, v.session.brokerWait())
+	ctx, cancel := context.WithTimeout(ctx, v.env.brokerWait())
 	defer cancel()
 	return !x.built || slices.ContainsFunc(x.partitions, func(p *partition) bool {
 		cursor := p.ScanCursor
-		return v.session.broker.Scan(ctx, &cursor, func(*sink.Record) error { return io.EOF }) != nil
+		return v.env.broker.Scan(ctx, &cursor, func(*sink.Record) error { return io.EOF }) != nil
 	})
 }
 
@@ -154,7 +154,7 @@ func (x *TopicIndex) read(ctx context.Context, v *topicReader) error {
 	x.starts.beginRead(x.partitions)
 	progress := v.selection.startStep(Progress{Step: "indexing topic " + x.topic, Unit: "messages", Whole: !x.built, Index: !x.built}, 0)
 	progress.estimate = v.sizeEstimator(ctx, x.partitions)
-	defer v.session.opts.Progress(Progress{})
+	defer v.env.opts.Progress(Progress{})
 	read := v.survey(ctx)
 	for i, p := range x.partitions {
 		p.State = v.partitions[i].State
@@ -170,7 +170,7 @@ func (x *TopicIndex) read(ctx context.Context, v *topicReader) error {
 			return ErrOutdated
 		}
 	}
-	if err := x.writer.flush(ctx, v.session.source); err != nil {
+	if err := x.writer.flush(ctx, v.env.source); err != nil {
 		return err
 	}
 	x.writer.release()
@@ -178,10 +178,10 @@ func (x *TopicIndex) read(ctx context.Context, v *topicReader) error {
 		return nil
 	}
 	x.lastBuild = progress.Done
-	return x.finishBuild(ctx, v.session)
+	return x.finishBuild(ctx, v.env)
 }
 
-func (x *TopicIndex) finishBuild(ctx context.Context, s *session) error {
+func (x *TopicIndex) finishBuild(ctx context.Context, s *environment) error {
 	mayBeTrimmed := slices.ContainsFunc(x.partitions, func(p *partition) bool { return !p.Untrimmed })
 	if x.history && mayBeTrimmed {
 		bounded, cancel := context.WithTimeout(ctx, s.brokerWait())
@@ -202,7 +202,7 @@ func (x *TopicIndex) addMessage(ctx context.Context, v *topicReader, p *partitio
 	if morePartsFollow := v.applyHeaders(&e, p, r); morePartsFollow || len(r.Key) == 0 {
 		return nil
 	}
-	key, value, err := v.session.format.decode(ctx, p.Topic, r)
+	key, value, err := v.env.format.decode(ctx, p.Topic, r)
 	switch {
 	case err != nil:
 		return topicError(ctx, err)
@@ -222,10 +222,10 @@ func (x *TopicIndex) addMessage(ctx context.Context, v *topicReader, p *partitio
 			value.Row = nil // only the key of a stub is true
 		}
 		stored := index.Entry{Partition: p.Partition, Record: x.writer.copyRecord(r, !e.is(flagOversized))}
-		x.writer.addRow(owners, stored, key, value.Row, v.session.format.omitsNulls)
+		x.writer.addRow(owners, stored, key, value.Row, v.env.format.omitsNulls)
 	}
 	if !x.writer.isFull() {
 		return nil
 	}
-	return x.writer.flush(ctx, v.session.source)
+	return x.writer.flush(ctx, v.env.source)
 }

@@ -30,7 +30,7 @@ func (b *unsteadyBroker) CompactCommand(context.Context, string) (string, error)
 func TestFailedLookupDoesNotExpireAnIndex(t *testing.T) {
 	c := newWorld(t, 0, "mirror: true", "orders").newComparison(Options{sortMemory: sortMemory})
 	b := &unsteadyBroker{err: io.ErrUnexpectedEOF}
-	c.session.broker = b
+	c.env.broker = b
 	child := &Child{topicReader: c.topicReader, table: c.topic.tables[0], referenced: make([]keyColumns, 1)}
 	x := (&Search{child: child}).NewFilter()
 	if err := child.Update(t.Context(), x); !errors.Is(err, b.err) {

@@ -10,7 +10,7 @@ import (
 
 // comparison takes one topic and its tables through the stages.
 type comparison struct {
-	session     *session
+	env         *environment
 	selection   *selection
 	topic       *topic
 	topicReader *topicReader
@@ -31,22 +31,22 @@ type stage interface {
 var fractionalClasses = []event.Class{event.ClassDecimal, event.ClassFloat, event.ClassDouble, event.ClassTime, event.ClassDatetime, event.ClassTimestamp}
 
 func newComparison(s *selection, topic *topic) *comparison {
-	c := &comparison{session: s.session, selection: s, topic: topic, topicReader: newTopicReader(s, topic)}
+	c := &comparison{env: s.env, selection: s, topic: topic, topicReader: newTopicReader(s, topic)}
 	for i, t := range topic.tables {
 		t.tally, t.comparison, t.keyColumns, t.columns = newTally(), c, nil, new(columnSet)
-		known := c.session.opts.Drift.Of(c.session.sinkTable(t.name), topic.name)
+		known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), topic.name)
 		t.others = known.Others
 		t.wasEqual = !known.Equal.IsZero() && !known.IsReconfiguredSince(known.Equal)
 		for _, col := range t.layout.Value.Columns {
 			// A pattern has a fixed width, so other trailing zeros mean another pattern.
-			fractional := slices.Contains(fractionalClasses, col.Class) && c.session.format.TimeFormats.For(&col) == nil
-			t.columns.add(c.topicReader.digester.declare(column{c.session.fieldName(col.Name), fractional}))
+			fractional := slices.Contains(fractionalClasses, col.Class) && c.env.format.TimeFormats.For(&col) == nil
+			t.columns.add(c.topicReader.digester.declare(column{c.env.fieldName(col.Name), fractional}))
 		}
 		if twin := slices.IndexFunc(topic.tables[:i], func(other *table) bool { return slices.Equal(other.columns.ids, t.columns.ids) }); twin >= 0 {
 			t.columns = topic.tables[twin].columns
 		}
 		for _, i := range t.layout.Key {
-			t.keyColumns = append(t.keyColumns, c.topicReader.digester.id([]byte(c.session.fieldName(t.layout.ValueNames.Of(t.definition.Columns[i].Name)))))
+			t.keyColumns = append(t.keyColumns, c.topicReader.digester.id([]byte(c.env.fieldName(t.layout.ValueNames.Of(t.definition.Columns[i].Name)))))
 		}
 	}
 	return c
@@ -124,7 +124,7 @@ func (c *comparison) readUndisturbed(ctx context.Context, s stage) error {
 		if err != nil || !c.topicReader.isOvertaken() || c.selection.nominees != nil || reads == maxReads {
 			return err
 		}
-		c.session.log.Info("messages were removed while their topic was read; reading it again", "topic", c.topic.name)
+		c.env.log.Info("messages were removed while their topic was read; reading it again", "topic", c.topic.name)
 		c.selection.passes.discard()
 	}
 }
@@ -132,7 +132,7 @@ func (c *comparison) readUndisturbed(ctx context.Context, s stage) error {
 // batchOf returns a batch of this topic alone.
 func (c *comparison) batchOf(s stage) *batch {
 	_, screens := s.(*screening)
-	return &batch{session: c.session, contents: s, compared: c.topicReader.index.has, snapshotsEnd: c.topicReader.snapshotsEnd,
+	return &batch{env: c.env, contents: s, compared: c.topicReader.index.has, snapshotsEnd: c.topicReader.snapshotsEnd,
 		nominated: c.selection.nominees != nil, screens: screens}
 }
 

@@ -39,7 +39,7 @@ func (c *comparison) confirmRows(ctx context.Context) (confirmed bool, err error
 // and was short enough for lookups to be cheaper than a scan. An operator's repair is confirmed
 // in full, because any time may have passed since its comparison.
 func (c *comparison) publishedFewRows() bool {
-	if c.session.opts.Automatic == nil || c.selection.nominees != nil || c.overtaken || len(c.topicReader.partitions) == 0 {
+	if c.env.opts.Automatic == nil || c.selection.nominees != nil || c.overtaken || len(c.topicReader.partitions) == 0 {
 		return false
 	}
 	needsComparison := func(b *bucket) bool {
@@ -48,7 +48,7 @@ func (c *comparison) publishedFewRows() bool {
 	}
 	var published, rows int64
 	for _, t := range c.topic.tables {
-		known := c.session.opts.Drift.Of(c.session.sinkTable(t.name), c.topic.name)
+		known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), c.topic.name)
 		if t.result.Err != nil || known.HasNewsAfter(c.scanned) || slices.ContainsFunc(t.buckets, needsComparison) {
 			return false
 		}
@@ -79,7 +79,7 @@ func (s *confirmation) readTables(ctx context.Context) error {
 			return nil
 		}
 		// The rows then stay pending, and the full comparison reports an error that lasts.
-		_ = s.session.source.Lookup(ctx, t.name, t.definition, images, func(rows *event.Event) error { return s.addRows(ctx, t, rows) })
+		_ = s.env.source.Lookup(ctx, t.name, t.definition, images, func(rows *event.Event) error { return s.addRows(ctx, t, rows) })
 		done := len(images)
 		images = nil
 		return progress.add(ctx, done)

@@ -139,7 +139,7 @@ func TestOnlyAFewPublishedRowsAreConfirmedAlone(t *testing.T) {
 	if !c.publishedFewRows() {
 		t.Error("one stale row needs a full comparison")
 	}
-	c.session.opts.Drift.Apply(drift.Event{Table: drift.SinkTable{Sink: "k", Schema: "shop", Table: "a"}, Cause: event.DriftAlter})
+	c.env.opts.Drift.Apply(drift.Event{Table: drift.SinkTable{Sink: "k", Schema: "shop", Table: "a"}, Cause: event.DriftAlter})
 	if c.publishedFewRows() {
 		t.Error("a newer event needs no full comparison")
 	}

@@ -22,7 +22,7 @@ type copies struct {
 	lastOrdinal                     int64
 }
 
-func newCopies(s *session) copies {
+func newCopies(s *environment) copies {
 	born, secondOffset := s.saved.Origin()
 	firstOffset := bridge.NewState(born).Offset
 	return copies{

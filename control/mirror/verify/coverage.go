@@ -59,12 +59,12 @@ func (c *coverage) observeOtherKey(m *entry) { c.rekeyed = c.rekeyed || m.is(fla
 func (c *topicReader) loadSnapshots(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
 	defer cancel()
-	log := state.NewSnapshotLog(c.session.store, c.session.destination.Name)
+	log := state.NewSnapshotLog(c.env.store, c.env.destination.Name)
 	if err := log.Load(ctx); err != nil {
-		return factory.ExplainStateTimeout(c.session.cfg, err)
+		return factory.ExplainStateTimeout(c.env.cfg, err)
 	}
-	born, _ := c.session.saved.Origin()
-	client := state.SinkID(c.session.destination.Name, c.session.sink.Name).Client
+	born, _ := c.env.saved.Origin()
+	client := state.SinkID(c.env.destination.Name, c.env.sink.Name).Client
 	for _, e := range log.Status().Ended {
 		r := e.Request
 		// A request for all sinks does not cover one that was added later.
@@ -81,7 +81,7 @@ func (c *topicReader) loadSnapshots(ctx context.Context) error {
 // whether the whole table was published, and whether retention may have removed messages
 // since. firstRow is their lowest index.
 func (c decider) explainAbsence(t *table, known *drift.Table, in int32, firstRow uint64) (covered, mayHaveExpired bool) {
-	if c.session.opts.Automatic == nil && c.session.sink.AutoRepair == nil {
+	if c.env.opts.Automatic == nil && c.env.sink.AutoRepair == nil {
 		known = new(drift.Table) // such a sink promises nothing about rows that it never sent, or that expired
 	}
 	if known.HasPending(event.DriftRename) || known.WasExcluded {
@@ -99,7 +99,7 @@ func (c decider) explainAbsence(t *table, known *drift.Table, in int32, firstRow
 	}
 	mayHaveExpired = covered
 	for i, s := range c.topicReader.snapshots {
-		if !readsAll(&s, t) || !c.session.readFor(&s, t) {
+		if !readsAll(&s, t) || !c.env.readFor(&s, t) {
 			continue
 		}
 		reached := known.All.Selection.UnchangedSince(s.Request.At) || c.reachedTopic(i+1, t)
@@ -158,15 +158,15 @@ func (s *services) readFor(e *snapshot.Ended, t *table) bool {
 // reachedTopic reports whether a snapshot ran with the table's current topic,
 // key and filter.
 func (c decider) reachedTopic(number int, t *table) bool {
-	if c.session.saved.Settings != "" && c.topicReader.snapshots[number-1].Request.At.After(c.session.saved.SettingsSince) && !t.rekeyed {
+	if c.env.saved.Settings != "" && c.topicReader.snapshots[number-1].Request.At.After(c.env.saved.SettingsSince) && !t.rekeyed {
 		return true
 	}
 	if current, seen := t.currentEpoch[number]; seen && (current || !t.layout.Filtered) {
 		return true
 	}
 	// The table was empty or did not exist yet, unless the settings have changed.
-	_, secondEpoch := c.session.saved.Origin()
+	_, secondEpoch := c.env.saved.Origin()
 	keptItsTopic := !t.layout.Filtered && t.firstEpoch
-	sameSettings := c.session.saved.Offset < secondEpoch || keptItsTopic
+	sameSettings := c.env.saved.Offset < secondEpoch || keptItsTopic
 	return sameSettings && t.published && !t.rekeyed
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestExplainUnreadable(t *testing.T) {
-	v := newSession(&services{cfg: new(config.Config), destination: &config.Destination{Name: "shop"}, sink: &config.Sink{Name: "orders"}})
+	v := newEnvironment(&services{cfg: new(config.Config), destination: &config.Destination{Name: "shop"}, sink: &config.Sink{Name: "orders"}})
 	for _, c := range []struct {
 		name, gtids  string
 		read, resume error

@@ -16,8 +16,8 @@ import (
 // findEarlierDates sets datesSince for the tables of the topic.
 func (c *comparison) findEarlierDates() {
 	for _, t := range c.topic.tables {
-		since := c.session.lastChangeOfDates(t)
-		known := c.session.opts.Drift.Of(c.session.sinkTable(t.name), c.topic.name)
+		since := c.env.lastChangeOfDates(t)
+		known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), c.topic.name)
 		if since.After(known.Equal) { // a later proof shows that no old key is left
 			t.datesSince = since
 		}

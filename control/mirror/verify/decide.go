@@ -17,7 +17,7 @@ import (
 
 // decider turns the differences of a finished comparison into results.
 type decider struct {
-	session     *session
+	env         *environment
 	selection   *selection
 	topic       *topic
 	topicReader *topicReader
@@ -25,7 +25,7 @@ type decider struct {
 }
 
 func newDecider(c *comparison) decider {
-	return decider{session: c.session, selection: c.selection, topic: c.topic, topicReader: c.topicReader, comparison: c}
+	return decider{env: c.env, selection: c.selection, topic: c.topic, topicReader: c.topicReader, comparison: c}
 }
 
 // decide completes the facts about a table's differences, asks the policy, and sets the result.
@@ -87,18 +87,18 @@ func (c decider) addDecisions(t *table) {
 
 // knownOf returns what the drift log knows about a table by now.
 func (c decider) knownOf(t *table) *drift.Table {
-	known := c.session.opts.Drift.Of(c.session.sinkTable(t.name), c.topic.name)
+	known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), c.topic.name)
 	for _, other := range c.topic.tables {
 		if c.topic.anonymous && other != t { // a key without a row may belong to any of them
-			known.Records = append(known.Records, c.session.opts.Drift.Of(c.session.sinkTable(other.name), c.topic.name).Records...)
+			known.Records = append(known.Records, c.env.opts.Drift.Of(c.env.sinkTable(other.name), c.topic.name).Records...)
 		}
 	}
 	return known
 }
 
 func (c decider) completeDifferences(t *table, known *drift.Table) error {
-	unnamed := c.session.format.Envelope == message.Flat && t.layout.KeyValue == ""
-	unread := unnamed && c.session.opts.Drift.HasUnpublished(c.session.sink.Name, c.topic.name)
+	unnamed := c.env.format.Envelope == message.Flat && t.layout.KeyValue == ""
+	unread := unnamed && c.env.opts.Drift.HasUnpublished(c.env.sink.Name, c.topic.name)
 	rekeyed := known.Has(event.DriftKeyChange)
 	moved, err := c.keysMayHaveMoved(t, known)
 	adopted := t.countKeys(func(b *bucket) bool {
@@ -139,7 +139,7 @@ func (c decider) completeDifferences(t *table, known *drift.Table) error {
 
 // markPartialRows finds out why messages lack columns, which they do not show themselves.
 func (c decider) markPartialRows(ctx context.Context, t *table, known *drift.Table) error {
-	s := c.session
+	s := c.env
 	if t.countKeys(func(b *bucket) bool { return b.Last == policy.OlderColumns }) == 0 {
 		return nil
 	}
@@ -186,18 +186,18 @@ func (c decider) keysMayHaveMoved(t *table, known *drift.Table) (bool, error) {
 	if slices.ContainsFunc(known.Records, changesKey) {
 		return true, nil
 	}
-	audit := c.selection.nominees == nil && !known.ExplainsDifferences() && !known.NeedsFill(c.session.driftSettings())
+	audit := c.selection.nominees == nil && !known.ExplainsDifferences() && !known.NeedsFill(c.env.driftSettings())
 	unseenUpdates := audit || known.HasTrait(drift.HidesUpdates)
-	if c.session.opts.Automatic == nil || !unseenUpdates || t.absentRows() == 0 {
+	if c.env.opts.Automatic == nil || !unseenUpdates || t.absentRows() == 0 {
 		return false, nil
 	}
 	return c.selection.plan.sharesValues(t)
 }
 
 func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
-	auto := c.session.opts.Automatic
+	auto := c.env.opts.Automatic
 	dropped := t.result.Dropped || c.topic.anonymous && slices.ContainsFunc(c.topic.tables, func(t *table) bool { return t.result.Dropped })
-	approved, shown := c.session.opts.DeleteExtra, int64(0) // the command shows its own plan
+	approved, shown := c.env.opts.DeleteExtra, int64(0) // the command shows its own plan
 	if auto != nil {
 		approved, shown = known.Approved(), known.Waiting()
 	}
@@ -206,16 +206,16 @@ func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
 		waiting = shown
 	}
 	return policy.Table{
-		Mirror:      c.session.sink.Mirror,
+		Mirror:      c.env.sink.Mirror,
 		AfterAlter:  auto != nil && auto.AfterAlter,
-		AtLeastOnce: c.session.atLeastOnce(),
-		Tombstones:  factory.DeletesKeys(c.session.sink),
+		AtLeastOnce: c.env.atLeastOnce(),
+		Tombstones:  factory.DeletesKeys(c.env.sink),
 
 		Approved:       approved,
 		Command:        auto == nil,
 		ShownDeletes:   shown,
 		WaitingDeletes: waiting,
-		Strict:         c.session.opts.Strict,
+		Strict:         c.env.opts.Strict,
 		AllowedDeletes: c.allowedDeletes(t, known),
 
 		Dropped:     dropped,
@@ -230,7 +230,7 @@ func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
 
 // allowedDeletes returns what is left of a table's max_deletes.
 func (c decider) allowedDeletes(t *table, known *drift.Table) int64 {
-	if c.session.opts.Automatic == nil {
+	if c.env.opts.Automatic == nil {
 		return 0
 	}
 	keys := t.countKeys((*bucket).isLiveKeyOfSink)
@@ -242,35 +242,35 @@ func (c decider) allowedDeletes(t *table, known *drift.Table) int64 {
 	if c.selection.nominees != nil {
 		keys = c.selection.nominees.Keys
 	}
-	recent := known.RecentDeletes(c.session.opts.Drift.Now())
-	return c.session.opts.Automatic.AllowedDeletes(keys+recent) - recent
+	recent := known.RecentDeletes(c.env.opts.Drift.Now())
+	return c.env.opts.Automatic.AllowedDeletes(keys+recent) - recent
 }
 
 // addTopicFacts finds out whether the topic can take, and would keep, the rows that it lacks.
 func (c decider) addTopicFacts(ctx context.Context, t *table, known *drift.Table, facts *policy.Table) error {
-	switch kafka, name := c.session.sink.Kafka, c.topic.name; {
+	switch kafka, name := c.env.sink.Kafka, c.topic.name; {
 	case t.absentRows() == 0 || c.selection.nominees != nil:
 	case len(c.topicReader.partitions) == 0 && kafka != nil:
 		snapshotted := known.Covered.IsZero() && known.Complete.IsZero() && t.countKeys(func(b *bucket) bool { return b.Covered }) > 0
 		wasCompared := known.Topic == name && (known.HasTopic || known.Obstacle == policy.TopicMissing)
-		wasUsed := !known.Has(event.DriftCluster) && (c.session.saved.Partitions[name] > 0 || snapshotted || wasCompared)
+		wasUsed := !known.Has(event.DriftCluster) && (c.env.saved.Partitions[name] > 0 || snapshotted || wasCompared)
 		facts.TopicUnavailable = !*kafka.Topics.Create || wasUsed && !kafka.Topics.Recreate
 	case len(c.topicReader.partitions) == 0: // Pulsar deletes inactive topics by itself
-		facts.TopicExpires = !c.session.sink.Mirror && !c.session.sink.Pulsar.Topics.Compact
-	case c.session.opts.Automatic == nil && !c.session.sink.Mirror:
+		facts.TopicExpires = !c.env.sink.Mirror && !c.env.sink.Pulsar.Topics.Compact
+	case c.env.opts.Automatic == nil && !c.env.sink.Mirror:
 		facts.TopicExpires = true // the command republishes such rows only with Strict
 	default:
-		ctx, cancel := context.WithTimeout(ctx, c.session.brokerWait())
+		ctx, cancel := context.WithTimeout(ctx, c.env.brokerWait())
 		defer cancel()
-		command, err := c.session.broker.CompactCommand(ctx, name)
+		command, err := c.env.broker.CompactCommand(ctx, name)
 		if err != nil {
 			return topicError(ctx, err)
 		}
 		t.result.Outcome.CompactCommand = command
 		// The broker may not reveal its settings. Only a mirror refills the topic then, and watches it for losses.
 		facts.TopicExpires = command != "" && !known.MayKeepMessages()
-		if command == "" && !c.session.sink.Mirror {
-			facts.TopicExpires = len(c.session.broker.CompactedTopics(ctx, []string{name})) == 0
+		if command == "" && !c.env.sink.Mirror {
+			facts.TopicExpires = len(c.env.broker.CompactedTopics(ctx, []string{name})) == 0
 		}
 	}
 	return nil

@@ -102,13 +102,13 @@ func (c *keyJudge) countRow(h *history) error {
 func (c *keyJudge) countOrphan(ctx context.Context, h *history) error {
 	m := h.latest()
 	d := difference{changing: h.touched}
-	if c.session.opts.DeleteExtra && m.is(flagOwn|flagAdopted) {
+	if c.env.opts.DeleteExtra && m.is(flagOwn|flagAdopted) {
 		var imagePasses bool
 		d.mismatch, imagePasses = c.rehearseDelete(ctx, h.table, m)
 		// The image has NULL for what the message does not show, and that may pass a narrower filter.
 		imageIsWhole := !h.table.hides && m.columns.len() >= len(h.table.revealed)
 		imagePasses = imagePasses && (imageIsWhole || c.selection.nominees != nil)
-		sameFilter := h.table.wasEqual || c.session.hasCurrentSettings(m)
+		sameFilter := h.table.wasEqual || c.env.hasCurrentSettings(m)
 		d.PassesFilter = sameFilter || imagePasses
 	}
 	if !h.filtered && h.table.hasEarlierDates(m) {
@@ -142,7 +142,7 @@ func (c *keyJudge) countRemoval(h *history, m *entry, d difference) error {
 		d.Owner = policy.Adopted
 	}
 	b := c.count(h, d, m)
-	if !c.session.opts.DeleteExtra {
+	if !c.env.opts.DeleteExtra {
 		return nil
 	}
 	// A database may map the key and the row's current one to the same row, so the row follows.
@@ -164,7 +164,7 @@ func (c *keyJudge) count(h *history, d difference, e *entry) *bucket {
 		t.byDifference[d], t.buckets = b, append(t.buckets, b)
 	}
 	b.keys, b.firstRow = b.keys+1, min(b.firstRow, e.index)
-	if len(b.examples) < c.session.opts.Examples && !e.is(flagProtected) && !h.screened {
+	if len(b.examples) < c.env.opts.Examples && !e.is(flagProtected) && !h.screened {
 		example := Example{Key: printable(string(e.label))}
 		if !d.Remove {
 			c.judge(h, h.latest(), &example.Columns)
@@ -184,7 +184,7 @@ func (c *keyJudge) rehearseDelete(ctx context.Context, of *table, m *entry) (_ m
 	rows := &event.Event{Kind: event.Rows, Op: event.Delete, Rows: 1, Table: t, Images: event.Images{Before: t.AllColumns()}, Raw: m.image,
 		Txn: &event.Txn{Snapshot: &event.Snapshot{ID: "repair", Chunk: 1}}}
 	var got entry
-	err := c.session.format.preview(ctx, c.session.format.shaped, rows, func(sent *sink.Message, key *message.Key, value *message.Value) error {
+	err := c.env.format.preview(ctx, c.env.format.shaped, rows, func(sent *sink.Message, key *message.Key, value *message.Value) error {
 		if value.Kind == message.Delete {
 			c.digester.setKey(&got, key)
 			got.partition, passesFilter = sent.Partition, true

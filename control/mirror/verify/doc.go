@@ -40,7 +40,7 @@
 // Two files deal with a topic's past. lingering_deletes.go finds the deletes that lack their tombstones,
 // and unreachable.go says when a topic without a difference may still have left rows in a consumer.
 //
-// Each type has one lifetime. A session has a Verifier's connections, which its Observer shares.
+// Each type has one lifetime. An environment has a Verifier's connections, which its Observer shares.
 // A selection has the tables and the plan from a comparison to its confirmation. A comparison is
 // one read of one topic and its tables, and a decider turns it into results.
 //

@@ -30,9 +30,9 @@ const (
 
 // InspectErasure is sink.Broker.InspectErasure. It fails if the broker is silent for too long.
 func (v *Verifier) InspectErasure(ctx context.Context, topics []string) (map[string]sink.Erasure, error) {
-	bounded, cancel := silence.Limit(ctx, v.session.brokerWait())
+	bounded, cancel := silence.Limit(ctx, v.env.brokerWait())
 	defer cancel()
-	return v.session.broker.InspectErasure(bounded, topics)
+	return v.env.broker.InspectErasure(bounded, topics)
 }
 
 // IdleTopic is the input of RollSegments.
@@ -52,7 +52,7 @@ type IdleTopic struct {
 // are repairs. So the stream reads the row again, and a guard drops the tombstone if its key gets a
 // message first.
 func (v *Verifier) RollSegments(ctx context.Context, idle IdleTopic, send Send) error {
-	s := v.session
+	s := v.env
 	var due []*partitionTail
 	for i, end := range idle.Ends {
 		tail, err := s.readTail(ctx, idle.Name, int32(i), end)
@@ -126,7 +126,7 @@ func (t *partitionTail) needsRoll(rollsAfter time.Duration, now time.Time) bool 
 }
 
 // readTail reads back from end until it finds a message that is no repeat.
-func (s *session) readTail(ctx context.Context, topic string, partition int32, end int64) (*partitionTail, error) {
+func (s *environment) readTail(ctx context.Context, topic string, partition int32, end int64) (*partitionTail, error) {
 	if end <= 0 {
 		return new(partitionTail), nil
 	}
@@ -150,7 +150,7 @@ func (s *session) readTail(ctx context.Context, topic string, partition int32, e
 	}
 }
 
-func (s *session) repeatTombstone(ctx context.Context, tables []*table, tail *partitionTail) (*Request, error) {
+func (s *environment) repeatTombstone(ctx context.Context, tables []*table, tail *partitionTail) (*Request, error) {
 	key, err := s.format.decodeKey(ctx, tail.Topic, &sink.Record{Key: tail.tombstone})
 	if err != nil {
 		return nil, err
@@ -165,7 +165,7 @@ func (s *session) repeatTombstone(ctx context.Context, tables []*table, tail *pa
 }
 
 // repeatRow returns a request for the first row that belongs in a partition.
-func (s *session) repeatRow(ctx context.Context, tables []*table, mayRead func(connector.TableName) bool, partition int32) (*Request, error) {
+func (s *environment) repeatRow(ctx context.Context, tables []*table, mayRead func(connector.TableName) bool, partition int32) (*Request, error) {
 	errSearched := errors.New("the search has ended")
 	var request *Request
 	var searched int64
@@ -201,7 +201,7 @@ func (s *session) repeatRow(ctx context.Context, tables []*table, mayRead func(c
 }
 
 // findRowIn returns the key image of a row whose message goes to a partition, or nil.
-func (s *session) findRowIn(ctx context.Context, rows *event.Event, partition int32) ([]byte, error) {
+func (s *environment) findRowIn(ctx context.Context, rows *event.Event, partition int32) ([]byte, error) {
 	found := int64(-1)
 	err := s.format.preview(ctx, s.format.shaped, asInserts(rows), func(m *sink.Message, _ *message.Key, _ *message.Value) error {
 		if found < 0 && m.Partition == partition {

@@ -89,7 +89,7 @@ func (c decider) listFindings(t *table) {
 	for _, l := range labels {
 		f := Finding{Status: l.status, Reason: l.reason, Description: l.text}
 		for _, b := range t.buckets {
-			if b.reason(c.session.sink.Mirror) == l.reason {
+			if b.reason(c.env.sink.Mirror) == l.reason {
 				if f.Count += b.keys; l.status != Unknown && b.Owner == policy.Own {
 					t.result.Outcome.OwnDifferences += b.keys
 				}
@@ -100,7 +100,7 @@ func (c decider) listFindings(t *table) {
 			continue
 		}
 		slices.SortFunc(f.Examples, func(a, b Example) int { return cmp.Or(len(a.Key)-len(b.Key), strings.Compare(a.Key, b.Key)) })
-		f.Examples = f.Examples[:min(len(f.Examples), c.session.opts.Examples)]
+		f.Examples = f.Examples[:min(len(f.Examples), c.env.opts.Examples)]
 		*t.result.count(f.Status) += f.Count
 		t.result.Findings = append(t.result.Findings, f)
 	}

@@ -16,8 +16,8 @@ import (
 // FollowKey is like Compare for the one key in Options.Key. The results of the selected tables have a KeyHistory.
 func (v *Verifier) FollowKey(ctx context.Context, report func(*Result)) error {
 	var outboxes []*Result
-	s, err := v.begin(ctx, factory.MatchTables(v.session.opts.Tables), func(r *Result) {
-		if v.session.outboxOf(r.Name) != nil {
+	s, err := v.begin(ctx, factory.MatchTables(v.env.opts.Tables), func(r *Result) {
+		if v.env.outboxOf(r.Name) != nil {
 			outboxes = append(outboxes, r)
 		} else {
 			report(r)
@@ -27,7 +27,7 @@ func (v *Verifier) FollowKey(ctx context.Context, report func(*Result)) error {
 		return err
 	}
 	for _, r := range outboxes {
-		r.Err = s.followEvents(ctx, v.session.outboxOf(r.Name), r)
+		r.Err = s.followEvents(ctx, v.env.outboxOf(r.Name), r)
 		report(r)
 	}
 	for _, topic := range s.topics {
@@ -59,7 +59,7 @@ func newFollower(s *selection, topic *topic) *follower {
 
 func (f *follower) run(ctx context.Context, report func(*Result)) error {
 	for _, t := range f.topic.tables {
-		key, err := parseRowKey(t, f.session.opts.Key)
+		key, err := parseRowKey(t, f.env.opts.Key)
 		if err == nil {
 			f.rowKeys[t] = key
 		} else if f.selection.selected(t.name) {
@@ -123,19 +123,19 @@ func (f *follower) begin(ctx context.Context, _ *inspection) error {
 	f.keys = map[keyDigest]bool{}
 	f.wanted = map[int32]bool{}
 	f.list = messageList{}
-	saved := f.session.saved
+	saved := f.env.saved
 	reconfigured := saved.Offset >= f.secondEpoch // other settings or partition counts need a new epoch
 	resized := int(saved.Partitions[f.topic.name]) != len(f.partitions)
-	sendsTruncates := f.session.sink.Debezium.Skipped == "none" // to only one partition
+	sendsTruncates := f.env.sink.Debezium.Skipped == "none" // to only one partition
 	f.readsAll = reconfigured || resized || sendsTruncates
 	for t, key := range f.rowKeys {
-		layout, err := f.session.format.shaped.MessageLayout(ctx, t.definition)
+		layout, err := f.env.format.shaped.MessageLayout(ctx, t.definition)
 		if err != nil {
 			return err
 		}
 		f.readsAll = f.readsAll || layout.KeysMove() || layout.KeyChanged
 		addKeys := func(rows *event.Event) error {
-			return f.session.format.preview(ctx, f.session.format.unfiltered, asInserts(rows), func(m *sink.Message, parsed *message.Key, _ *message.Value) error {
+			return f.env.format.preview(ctx, f.env.format.unfiltered, asInserts(rows), func(m *sink.Message, parsed *message.Key, _ *message.Value) error {
 				digest := f.digestOf(parsed)
 				key.digests[digest] = true
 				f.keys[digest] = true
@@ -147,7 +147,7 @@ func (f *follower) begin(ctx context.Context, _ *inspection) error {
 		if err := addKeys(key.asRow()); err != nil {
 			return err
 		}
-		if err := key.find(ctx, f.session.source, addKeys); err != nil {
+		if err := key.find(ctx, f.env.source, addKeys); err != nil {
 			return err
 		}
 	}
@@ -169,12 +169,12 @@ func (f *follower) readTable(ctx context.Context, c *inspection, t *table) error
 	if key == nil {
 		return nil
 	}
-	err := key.find(ctx, f.session.source, func(rows *event.Event) error { return c.addRows(ctx, t, rows, c.add) })
-	if err != nil || !key.exists || !f.session.marksSelected(t) {
+	err := key.find(ctx, f.env.source, func(rows *event.Event) error { return c.addRows(ctx, t, rows, c.add) })
+	if err != nil || !key.exists || !f.env.marksSelected(t) {
 		return err
 	}
-	return f.session.source.Select(ctx, t.name, key.condition+" AND ("+t.fill.where+"\n)", func(rows *event.Event) error {
-		return c.markRows(ctx, t, f.session.format.shaped, rows, flagSelected)
+	return f.env.source.Select(ctx, t.name, key.condition+" AND ("+t.fill.where+"\n)", func(rows *event.Event) error {
+		return c.markRows(ctx, t, f.env.format.shaped, rows, flagSelected)
 	})
 }
 
@@ -226,7 +226,7 @@ func (f *follower) readAndList(ctx context.Context, p *partition, visit func(*si
 
 // listMessage lists a record if it has one of the keys, or deletes one.
 func (f *follower) listMessage(ctx context.Context, p *partition, r *sink.Record) error {
-	key, err := f.session.format.decodeKey(ctx, p.Topic, r)
+	key, err := f.env.format.decodeKey(ctx, p.Topic, r)
 	if err != nil {
 		return topicError(ctx, err)
 	}
@@ -236,13 +236,13 @@ func (f *follower) listMessage(ctx context.Context, p *partition, r *sink.Record
 	if !hasKey && len(r.Key) > 0 {
 		return nil
 	}
-	value, err := f.session.format.decodeValue(ctx, p.Topic, r)
+	value, err := f.env.format.decodeValue(ctx, p.Topic, r)
 	if err != nil {
 		return topicError(ctx, err)
 	}
 	truncates := value != nil && value.Kind == message.Truncate && f.index.has(string(value.Schema), string(value.Table))
 	if hasKey || truncates {
-		m := f.session.newKeyMessage(p.Partition, r, key, value)
+		m := f.env.newKeyMessage(p.Partition, r, key, value)
 		m.digests = digests
 		f.list.add(m)
 	}

@@ -67,7 +67,7 @@ const (
 var opNames = map[string]string{"insert": "insert", "c": "insert", "update": "update", "u": "update", "bootstrap-insert": "snapshot", "r": "snapshot"}
 
 // newKeyMessage describes a record. value is the last one that was decoded, or nil if it cannot be.
-func (s *session) newKeyMessage(partition int32, r *sink.Record, key *message.Key, value *message.Value) KeyMessage {
+func (s *environment) newKeyMessage(partition int32, r *sink.Record, key *message.Key, value *message.Value) KeyMessage {
 	headers := map[string]string{}
 	for _, h := range r.Headers {
 		headers[h.Name] = printable(string(h.Value[:min(len(h.Value), maxLabelBytes)]))

@@ -26,11 +26,11 @@ func (s *services) outboxOf(name connector.TableName) *config.Outbox {
 // followEvents lists the events that have Options.Key as their ID or message key. The row is usually
 // gone, so it reads every topic that the sink has used and that the outbox can route to.
 func (s *selection) followEvents(ctx context.Context, outbox *config.Outbox, r *Result) error {
-	if len(s.session.opts.Key) != 1 {
+	if len(s.env.opts.Key) != 1 {
 		return errcode.CLIUsage.New("the table is an outbox").WithFix("give one --key, with an event's ID or message key")
 	}
-	topics := slices.DeleteFunc(slices.Sorted(maps.Keys(s.session.saved.Partitions)), func(topic string) bool {
-		return !factory.OutboxMayUse(*outbox, topic) || len(s.session.routedTo(topic)) > 0
+	topics := slices.DeleteFunc(slices.Sorted(maps.Keys(s.env.saved.Partitions)), func(topic string) bool {
+		return !factory.OutboxMayUse(*outbox, topic) || len(s.env.routedTo(topic)) > 0
 	})
 	r.Topic = outbox.Topic
 	r.KeyHistory = &KeyHistory{Outbox: true, Messages: []KeyMessage{}}
@@ -39,20 +39,20 @@ func (s *selection) followEvents(ctx context.Context, outbox *config.Outbox, r *
 			return err
 		}
 	}
-	if len(s.session.sink.Columns)+len(s.session.destination.Columns) > 0 {
+	if len(s.env.sink.Columns)+len(s.env.destination.Columns) > 0 {
 		r.hideKeys()
 	}
 	return nil
 }
 
 func (s *selection) listEvents(ctx context.Context, name string, h *KeyHistory) error {
-	reader := &topicReader{session: s.session, selection: s, topic: &topic{name: name}}
+	reader := &topicReader{env: s.env, selection: s, topic: &topic{name: name}}
 	if err := reader.findPartitions(ctx); err != nil {
 		return err
 	}
-	isWanted := func(text []byte) bool { return string(bytes.Trim(text, `"`)) == s.session.opts.Key[0] } // key_format: json quotes it
+	isWanted := func(text []byte) bool { return string(bytes.Trim(text, `"`)) == s.env.opts.Key[0] } // key_format: json quotes it
 	hasID := func(header sink.Header) bool { return header.Name == "id" && isWanted(header.Value) }
-	progress := s.startStep(Progress{Step: "reading topic " + name, Unit: "messages"}, s.session.opts.MessageRate)
+	progress := s.startStep(Progress{Step: "reading topic " + name, Unit: "messages"}, s.env.opts.MessageRate)
 	for _, p := range reader.partitions {
 		p.Retained = true
 		err := reader.readPartition(ctx, p, func(r *sink.Record) error {
@@ -63,7 +63,7 @@ func (s *selection) listEvents(ctx context.Context, name string, h *KeyHistory) 
 				h.Messages = h.Messages[1:]
 				fallthrough
 			default:
-				m := s.session.newKeyMessage(p.Partition, r, &message.Key{Text: r.Key}, nil)
+				m := s.env.newKeyMessage(p.Partition, r, &message.Key{Text: r.Key}, nil)
 				m.Op = opEvent
 				m.Topic = name
 				h.Messages = append(h.Messages, m)

@@ -36,8 +36,8 @@ type guard struct {
 	rows     []guardedRow
 	byKey    map[brokerKey][]*guardedRow
 
-	reading  *session                     // of CatchUp
-	encoding *session                     // of Observe
+	reading  *environment                 // of CatchUp
+	encoding *environment                 // of Observe
 	routed   map[connector.TableName]bool // whether a table has the topic; of Observe
 	blind    bool                         // Observe could not encode an event
 }
@@ -59,11 +59,11 @@ func (r *guardedRow) mayBeIn(partition int32) bool {
 // NewGuard is a removal.NewGuard for the sink.
 func (r RunningSink) NewGuard(ctx context.Context, deletes *event.Event, compared [][2]int64) (_ removal.Guard, err error) {
 	g := &guard{compared: compared, rows: make([]guardedRow, deletes.Rows), byKey: map[brokerKey][]*guardedRow{}, routed: map[connector.TableName]bool{}}
-	g.reading, err = r.openSession(ctx)
+	g.reading, err = r.openEnvironment(ctx)
 	if err != nil {
 		return nil, err
 	}
-	g.encoding, err = r.openSession(ctx)
+	g.encoding, err = r.openEnvironment(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -72,14 +72,14 @@ func (r RunningSink) NewGuard(ctx context.Context, deletes *event.Event, compare
 	return g, g.watchAll(ctx, deletes)
 }
 
-// openSession returns a session without a source. It borrows the broker, and needs no closing.
-func (r RunningSink) openSession(ctx context.Context) (*session, error) {
+// openEnvironment returns an environment without a source. It borrows the broker, and needs no closing.
+func (r RunningSink) openEnvironment(ctx context.Context) (*environment, error) {
 	out, ok := r.Broker.(sink.Broker)
 	if !ok {
 		return nil, errors.New("the sink has no topics")
 	}
 	opts := Options{Drift: r.Drift, Acknowledged: r.Acknowledged, Cursor: r.Cursor}
-	s := newSession(&services{opts: opts, cfg: r.Config, destination: r.Destination, sink: r.Settings, store: r.Store, broker: out})
+	s := newEnvironment(&services{opts: opts, cfg: r.Config, destination: r.Destination, sink: r.Settings, store: r.Store, broker: out})
 	return s, s.loadFormat(ctx)
 }
 

@@ -39,8 +39,8 @@ type keySource interface {
 
 func newInspection(r *topicReader, keys keySource) *inspection {
 	// The plan needs the other half.
-	entries := r.session.opts.newPasses(entryKeyBytes, max(r.session.opts.freeBytes()/2, int64(r.session.opts.sortMemory)))
-	c := &inspection{keys: keys, rows: rowReader{session: r.session, selection: r.selection, digester: r.digester}, entries: entries}
+	entries := r.env.opts.newPasses(entryKeyBytes, max(r.env.opts.freeBytes()/2, int64(r.env.opts.sortMemory)))
+	c := &inspection{keys: keys, rows: rowReader{env: r.env, selection: r.selection, digester: r.digester}, entries: entries}
 	c.keyJudge = keyJudge{topicReader: r, keep: c.add}
 	return c
 }
@@ -72,7 +72,7 @@ func (c *inspection) add(e *entry) error {
 // needs is true for all keys if NULLs are omitted, because any message can show since when a column exists.
 func (c *inspection) needs(e *entry) bool {
 	admitted := c.keys.admits(e) && c.entries.includes(&e.key)
-	return admitted || c.session.format.omitsNulls
+	return admitted || c.env.format.omitsNulls
 }
 
 func (c *inspection) addMessage(m *decodedMessage) error {
@@ -96,7 +96,7 @@ func (c *inspection) setRow(e *entry, key *message.Key, row []message.Field) {
 	if admitted {
 		c.keys.noteRow(c.topic.tables, e, key, row)
 	}
-	if admitted || c.session.format.omitsNulls {
+	if admitted || c.env.format.omitsNulls {
 		c.columns = c.digester.appendColumns(c.columns[:0], row)
 		e.columns = c.columns
 	}
@@ -104,10 +104,10 @@ func (c *inspection) setRow(e *entry, key *message.Key, row []message.Field) {
 		return
 	}
 	t := c.selection.tables[e.table]
-	if admitted && c.session.opts.DeleteExtra && e.is(flagOwn|flagAdopted) {
-		t.keepImage(e, &c.session.format.Format, key, row)
+	if admitted && c.env.opts.DeleteExtra && e.is(flagOwn|flagAdopted) {
+		t.keepImage(e, &c.env.format.Format, key, row)
 	}
-	for i := 0; c.session.format.omitsNulls && e.sequence > 0 && i < e.columns.len(); i++ {
+	for i := 0; c.env.format.omitsNulls && e.sequence > 0 && i < e.columns.len(); i++ {
 		column, _ := e.columns.at(i)
 		t.columnSince[column] = min(cmp.Or(t.columnSince[column], e.sequence), e.sequence)
 	}
@@ -127,10 +127,10 @@ func (c *inspection) readTables(ctx context.Context) error {
 // scanTable passes the entries of all rows to add.
 func (c *inspection) scanTable(ctx context.Context, t *table, add func(*entry) error) error {
 	err := c.rows.scan(ctx, t, "", func(rows *event.Event) error { return c.addRows(ctx, t, rows, add) })
-	if err != nil || !c.session.marksSelected(t) {
+	if err != nil || !c.env.marksSelected(t) {
 		return err
 	}
-	return c.rows.scan(ctx, t, t.fill.where, func(rows *event.Event) error { return c.markRows(ctx, t, c.session.format.shaped, rows, flagSelected) })
+	return c.rows.scan(ctx, t, t.fill.where, func(rows *event.Event) error { return c.markRows(ctx, t, c.env.format.shaped, rows, flagSelected) })
 }
 
 // marksSelected reports whether only some rows of a table need a message.
@@ -140,7 +140,7 @@ func (s *services) marksSelected(t *table) bool {
 
 // markRows adds entries that only attach a flag to the keys of rows.
 func (c *inspection) markRows(ctx context.Context, t *table, previewer *encode.Previewer, rows *event.Event, flag uint32) error {
-	return c.session.format.preview(ctx, previewer, asInserts(rows), func(_ *sink.Message, key *message.Key, _ *message.Value) error {
+	return c.env.format.preview(ctx, previewer, asInserts(rows), func(_ *sink.Message, key *message.Key, _ *message.Value) error {
 		e := entry{phase: phaseRow, table: t.id, flags: flag}
 		c.digester.setKey(&e, key)
 		e.label = nil
@@ -157,7 +157,7 @@ type rowExtras struct {
 func (c *inspection) addRows(ctx context.Context, t *table, rows *event.Event, add func(*entry) error) error {
 	c.extras = append(c.extras[:0], make([]rowExtras, rows.Rows)...)
 	if t.masks() {
-		err := c.session.format.preview(ctx, c.session.format.unmasked, asInserts(rows), func(m *sink.Message, _ *message.Key, value *message.Value) error {
+		err := c.env.format.preview(ctx, c.env.format.unmasked, asInserts(rows), func(m *sink.Message, _ *message.Key, value *message.Value) error {
 			c.extras[m.Sequence].unmasked = c.digester.appendColumns(nil, value.Row)
 			return nil
 		})
@@ -165,9 +165,9 @@ func (c *inspection) addRows(ctx context.Context, t *table, rows *event.Event, a
 			return err
 		}
 	}
-	if t.layout.Filtered && c.session.opts.DeleteExtra {
+	if t.layout.Filtered && c.env.opts.DeleteExtra {
 		// A row that the filter drops need not be encodable. It then counts as gone, but the stream refuses its delete.
-		err := c.markRows(ctx, t, c.session.format.unfiltered, rows, flagFiltered)
+		err := c.markRows(ctx, t, c.env.format.unfiltered, rows, flagFiltered)
 		if _, unencodable := errors.AsType[*encode.StopError](err); err != nil && !unencodable {
 			return err
 		}

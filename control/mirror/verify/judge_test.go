@@ -34,11 +34,11 @@ func TestInterleavings(t *testing.T) {
 		"r1 l2 l3 | r4 l4 l5": "",
 	} {
 		items := &table{layout: encode.Layout{Value: new(event.Table)}}
-		v := newSession(&services{destination: new(config.Destination), opts: Options{Progress: func(Progress) {}, Drift: new(state.DriftLog), sortMemory: sortMemory},
+		v := newEnvironment(&services{destination: new(config.Destination), opts: Options{Progress: func(Progress) {}, Drift: new(state.DriftLog), sortMemory: sortMemory},
 			sink: &config.Sink{Pulsar: new(config.Pulsar), Tombstones: new(true)}})
 		v.saved, v.format = new(bridge.State), new(format)
 		tables := []*table{items}
-		all := newComparison(&selection{session: v, tables: tables}, &topic{tables: tables})
+		all := newComparison(&selection{env: v, tables: tables}, &topic{tables: tables})
 		c, scans := newInspection(all.topicReader, everyKey()), 1
 		for scan := range strings.SplitSeq(steps, "|") {
 			for step := range strings.FieldsSeq(scan) {

@@ -18,9 +18,9 @@ import (
 // tables are equal while there are at most 500. With 503, one of them has lost rows, and
 // an operator must decide about all.
 func (c decider) assignKeptKeys(ctx context.Context) {
-	unnamed := c.session.format.Envelope == message.Flat && c.topic.tables[0].layout.KeyValue == ""
+	unnamed := c.env.format.Envelope == message.Flat && c.topic.tables[0].layout.KeyValue == ""
 	onlyDropped := !c.topic.anonymous && c.topic.tables[0].result.Dropped
-	if !c.session.driftSettings().KeepDropped || !unnamed || onlyDropped || c.selection.nominees != nil {
+	if !c.env.driftSettings().KeepDropped || !unnamed || onlyDropped || c.selection.nominees != nil {
 		return
 	}
 	isOrphan := func(b *bucket) bool { return b.isLiveKeyOfSink() && !b.Replaced }
@@ -59,12 +59,12 @@ func (t *table) addOrphans(keys int64) {
 
 // countKeptKeys returns the most keys that dropped tables may have left in the topic.
 func (c decider) countKeptKeys(ctx context.Context) (keys int64) {
-	log := c.session.opts.Drift
-	for _, r := range log.FindRecords(c.session.sink.Name, func(r *drift.Record) bool { return r.Cause == event.DriftDrop && !r.IsShared() }) {
+	log := c.env.opts.Drift
+	for _, r := range log.FindRecords(c.env.sink.Name, func(r *drift.Record) bool { return r.Cause == event.DriftDrop && !r.IsShared() }) {
 		t := log.Of(r.SinkTable, "")
 		name := TableName(drift.ListedTable{SinkTable: r.SinkTable, Caseless: c.topic.tables[0].name.Caseless})
 		switch {
-		case !t.WasDropped() || c.session.topicOf(ctx, name) != c.topic.name:
+		case !t.WasDropped() || c.env.topicOf(ctx, name) != c.topic.name:
 		case t.Checked.Before(t.Dropped): // they have not been counted, or cannot be without a definition
 			return math.MaxInt64
 		default:

@@ -45,7 +45,7 @@ type deletedKeys struct {
 // PublishMovedRows looks up deleted message keys in the other tables of their topics, and publishes
 // the rows that it finds. It keeps the tables' definitions for the next call, but no connection.
 func (v *Verifier) PublishMovedRows(ctx context.Context, search *MovedRows) error {
-	s := v.session
+	s := v.env
 	if err := s.openSource(); err != nil { // the source server may have changed
 		return err
 	}
@@ -93,11 +93,11 @@ func (v *Verifier) PublishMovedRows(ctx context.Context, search *MovedRows) erro
 
 func everyTable(connector.TableName) bool { return true }
 
-func (m *mergedTables) describe(ctx context.Context, s *session, topic string, names []connector.TableName) (err error) {
+func (m *mergedTables) describe(ctx context.Context, s *environment, topic string, names []connector.TableName) (err error) {
 	s.opts.Progress(Progress{Unit: "tables"})
 	m.selection, err = s.withRenames(ctx, func() (*selection, error) {
 		described, err := s.source.DescribeAll(ctx, names)
-		all := &selection{session: s, described: described, selected: everyTable}
+		all := &selection{env: s, described: described, selected: everyTable}
 		if err == nil {
 			all.addTopic(ctx, topic, names)
 		}
@@ -162,7 +162,7 @@ func (d *deletedKeys) fitIndexOf(t *table) bool {
 }
 
 func (m *mergedTables) publishFrom(ctx context.Context, t *table, deleted []*deletedKeys, search *MovedRows) error {
-	s := m.session
+	s := m.env
 	heldBack := s.opts.Drift.Of(s.sinkTable(t.name), "").WasExcluded
 	if search.Searched[t.name] || heldBack || t.result.Dropped || t.result.Refused() {
 		return nil
@@ -188,7 +188,7 @@ func (m *mergedTables) publishFrom(ctx context.Context, t *table, deleted []*del
 	if index != "" && len(columns) == 1 && isExactNumber(&t.definition.Columns[t.layout.Key[0]]) {
 		size = numbersPerLookup
 	}
-	batch := repairBatch{session: s, selection: m.selection, send: search.Send}
+	batch := repairBatch{env: s, selection: m.selection, send: search.Send}
 	for some := range slices.Chunk(terms, size) {
 		s.opts.Progress(Progress{Unit: "keys"})
 		err := s.source.Find(ctx, t.name, index, anyOf(columns, some), func(rows *event.Event) error { return batch.addRows(ctx, t, rows) })

@@ -11,22 +11,22 @@ import (
 
 func (s *selection) publishNewColumns(ctx context.Context, send Send, report func(*Result)) error {
 	for _, t := range s.tables {
-		if t.result.Err != nil || !s.selected(t.name) || !s.session.mustPublishEveryRow(t) {
+		if t.result.Err != nil || !s.selected(t.name) || !s.env.mustPublishEveryRow(t) {
 			continue
 		}
-		rows, err := s.session.source.EstimateRows(ctx, t.name)
+		rows, err := s.env.source.EstimateRows(ctx, t.name)
 		if err != nil {
 			return err
 		}
 		// A small table is compared at once, and the rows that were written since need no second message.
-		if rows <= int64(s.session.opts.inspectedKeys) {
+		if rows <= int64(s.env.opts.inspectedKeys) {
 			continue
 		}
-		if err := s.session.checkUnchanged(ctx); err != nil {
+		if err := s.env.checkUnchanged(ctx); err != nil {
 			return err
 		}
 		t.result.Plan.Rows = rows
-		batch := repairBatch{session: s.session, selection: s, send: send}
+		batch := repairBatch{env: s.env, selection: s, send: send}
 		err = batch.republish(ctx, t)
 		report(&t.result)
 		if err != nil {

@@ -37,10 +37,10 @@ func TestNewColumnIsPublishedOnlyIfAComparisonWouldDoSo(t *testing.T) {
 		}
 		compared := w.compare(usualOptions)
 		w.outcome(compared)
-		log, table, a := compared.session.opts.Drift, drift.SinkTable{Sink: "k", Schema: "shop", Table: "a"}, compared.topic.tables[0]
+		log, table, a := compared.env.opts.Drift, drift.SinkTable{Sink: "k", Schema: "shop", Table: "a"}, compared.topic.tables[0]
 		log.Apply(drift.Compared{Table: table, Began: log.Now(), HasTopic: true})
 		log.Apply(drift.Event{Table: table, Cause: event.DriftAlter, Columns: []string{"note"}, AutoRepair: true})
-		got := compared.session.mustPublishEveryRow(a)
+		got := compared.env.mustPublishEveryRow(a)
 		if got != c.want || got && a.result.Plan != (Repairs{Rows: rows}) {
 			t.Errorf("%s: got %v, and a comparison plans %+v", name, got, a.result.Plan)
 		}

@@ -117,10 +117,10 @@ func (n *nominees) readTable(ctx context.Context, c *inspection, t *table) (err 
 	defer func() { n.growing = false }()
 	visit := func(e *event.Event) error { return c.addRows(ctx, t, e, c.add) }
 	if !n.needsScan {
-		err = c.session.source.Lookup(ctx, t.name, t.definition, slices.Collect(maps.Values(n.images[t])), visit)
+		err = c.env.source.Lookup(ctx, t.name, t.definition, slices.Collect(maps.Values(n.images[t])), visit)
 	}
 	if err == nil && n.Where != "" && t == c.topic.tables[0] {
-		err = c.session.source.Select(ctx, t.name, n.Where, visit)
+		err = c.env.source.Select(ctx, t.name, n.Where, visit)
 	}
 	return err
 }

@@ -37,8 +37,8 @@ type meter struct {
 
 func (s *selection) startStep(p Progress, rate int) *meter {
 	p.Pass, p.Passes = s.passes.count()
-	s.session.opts.Progress(p)
-	return &meter{Progress: p, report: s.session.opts.Progress, rate: rate, began: time.Now(), last: time.Now()}
+	s.env.opts.Progress(p)
+	return &meter{Progress: p, report: s.env.opts.Progress, rate: rate, began: time.Now(), last: time.Now()}
 }
 
 // batch returns how many items to handle at a time, so that the load is even.

@@ -133,7 +133,7 @@ func (p *keyProof) finish(visit func(*table, policy.Message)) (proven bool) {
 	for i := range parts {
 		t := &parts[i]
 		mayHideRow := shared && !t.hasRow() && t.first.table != otherTable
-		mayShareSlot := shared && p.session.sink.Mirror && slices.ContainsFunc(parts[:i], func(other tableProof) bool {
+		mayShareSlot := shared && p.env.sink.Mirror && slices.ContainsFunc(parts[:i], func(other tableProof) bool {
 			return other.hasRow() && other.first.sharesSlot(&t.first.entry)
 		})
 		plainlyDiffers := t.hasRow() && !shared && !t.touched && t.best != unproven

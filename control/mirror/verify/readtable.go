@@ -10,7 +10,7 @@ import (
 
 // rowReader reads tables, and reduces each row that the sink would publish to an entry.
 type rowReader struct {
-	session   *session
+	env       *environment
 	selection *selection
 	digester  *digester
 	current   entry
@@ -18,13 +18,13 @@ type rowReader struct {
 
 // scan visits the rows of a table in batches.
 func (r *rowReader) scan(ctx context.Context, t *table, where string, visit func(*event.Event) error) error {
-	estimate, err := r.session.source.EstimateRows(ctx, t.name)
+	estimate, err := r.env.source.EstimateRows(ctx, t.name)
 	if err != nil {
 		return err
 	}
-	progress := r.selection.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Total: estimate, Whole: true}, r.session.opts.RowRate)
+	progress := r.selection.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Total: estimate, Whole: true}, r.env.opts.RowRate)
 	r.current.index = 0
-	return r.session.source.Scan(ctx, t.name, where, progress.batch(), func(e *event.Event) error {
+	return r.env.source.Scan(ctx, t.name, where, progress.batch(), func(e *event.Event) error {
 		if err := visit(e); err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ func asInserts(rows *event.Event) *event.Event {
 
 // digest visits the entry of each row, which is valid during the call, with its index in the batch.
 func (r *rowReader) digest(ctx context.Context, t *table, rows *event.Event, visit func(e *entry, row int64) error) error {
-	f, e := r.session.format, &r.current
+	f, e := r.env.format, &r.current
 	return f.preview(ctx, f.shaped, asInserts(rows), func(m *sink.Message, key *message.Key, value *message.Value) error {
 		*e = entry{phase: phaseRow, index: e.index + 1, table: t.id, partition: m.Partition, columns: r.digester.appendColumns(e.columns[:0], value.Row)}
 		r.digester.setKey(e, key)

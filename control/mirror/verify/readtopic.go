@@ -36,7 +36,7 @@ type partition struct {
 
 // topicReader reads a topic, and reduces each message to an entry without its details.
 type topicReader struct {
-	session      *session
+	env          *environment
 	selection    *selection
 	topic        *topic
 	index        *tableIndex
@@ -80,13 +80,13 @@ func (everyMessage) needs(*entry) bool                    { return true }
 func (f everyMessage) addMessage(m *decodedMessage) error { return f(m) }
 
 func newTopicReader(selected *selection, topic *topic) *topicReader {
-	s := selected.session
+	s := selected.env
 	if topic.digester == nil {
 		topic.digester = newDigester()
 		topic.digester.exact = s.sink.Mirror && s.opts.Automatic != nil && s.opts.Automatic.AfterAlter
 	}
 	started, secondEpoch := s.saved.Origin()
-	return &topicReader{session: s, selection: selected, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: s.atLeastOnce(),
+	return &topicReader{env: s, selection: selected, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: s.atLeastOnce(),
 		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}, copies: newCopies(s)}, secondEpoch: secondEpoch,
 		needsTombstones: s.sink.Mirror && factory.DeletesKeys(s.sink),
 		updatesEndKeys:  s.sink.KeyChange == "update" && !factory.DeletesOldKeys(s.sink)}
@@ -94,7 +94,7 @@ func newTopicReader(selected *selection, topic *topic) *topicReader {
 
 // awaitSink returns once the topic has the finished snapshots, and the changes that are logged now.
 func (c *topicReader) awaitSink(ctx context.Context) error {
-	return c.session.awaitPublished(ctx, c.index.has, c.snapshotsEnd)
+	return c.env.awaitPublished(ctx, c.index.has, c.snapshotsEnd)
 }
 
 // readTopic visits the messages that it has not read yet.
@@ -107,7 +107,7 @@ func (c *topicReader) readTopic(ctx context.Context, when phase, visitor message
 
 // readPartitions is readTopic for the partitions that it has found.
 func (c *topicReader) readPartitions(ctx context.Context, when phase, visitor messageVisitor, read func(context.Context, *partition, func(*sink.Record) error) error) error {
-	progress := c.selection.startStep(Progress{Step: "reading topic " + c.topic.name, Unit: "messages"}, c.session.opts.MessageRate)
+	progress := c.selection.startStep(Progress{Step: "reading topic " + c.topic.name, Unit: "messages"}, c.env.opts.MessageRate)
 	progress.estimate = c.sizeEstimator(ctx, c.partitions)
 	for _, p := range c.partitions {
 		err := read(ctx, p, func(r *sink.Record) error {
@@ -121,20 +121,20 @@ func (c *topicReader) readPartitions(ctx context.Context, when phase, visitor me
 }
 
 func (c *topicReader) findPartitions(ctx context.Context) error {
-	counts, err := c.session.countPartitions(ctx, c.topic.name)
+	counts, err := c.env.countPartitions(ctx, c.topic.name)
 	c.addPartitions(counts[c.topic.name])
 	return err
 }
 
 func (c *topicReader) addPartitions(count int32) {
 	for i := int32(len(c.partitions)); i < count; i++ {
-		c.partitions = append(c.partitions, &partition{Topic: c.topic.name, Partition: i, State: c.session.saved.Sink, Claim: c.session.saved.Claim})
+		c.partitions = append(c.partitions, &partition{Topic: c.topic.name, Partition: i, State: c.env.saved.Sink, Claim: c.env.saved.Claim})
 	}
-	c.session.setPartitions(c.topic.name, count)
+	c.env.setPartitions(c.topic.name, count)
 }
 
 // setPartitions lets the format place rows as the sink does in a topic with count partitions.
-func (s *session) setPartitions(topic string, count int32) {
+func (s *environment) setPartitions(topic string, count int32) {
 	s.format.partitions[topic] = bridge.NewPartitionPolicy(s.sink).InUse(s.saved, topic, count)
 }
 
@@ -149,7 +149,7 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 	for {
 		var failed error
 		before := p.Offset
-		err := c.session.broker.Scan(ctx, &p.ScanCursor, func(r *sink.Record) error {
+		err := c.env.broker.Scan(ctx, &p.ScanCursor, func(r *sink.Record) error {
 			failed = visit(r)
 			return failed
 		})
@@ -163,11 +163,11 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 		if p.Offset != before {
 			moved = time.Now()
 		}
-		c.session.opts.Progress(Progress{Step: "waiting for the broker"}) // that time is no load
-		if time.Since(moved) > c.session.brokerWait() || backoff.Wait(ctx) != nil || c.isDeleted(ctx, p) {
+		c.env.opts.Progress(Progress{Step: "waiting for the broker"}) // that time is no load
+		if time.Since(moved) > c.env.brokerWait() || backoff.Wait(ctx) != nil || c.isDeleted(ctx, p) {
 			return topicError(ctx, fmt.Errorf("partition %d: %w", p.Partition, err))
 		}
-		tries.Failed(c.session.log, "cannot read a topic; retrying", err, "topic", p.Topic, "partition", p.Partition)
+		tries.Failed(c.env.log, "cannot read a topic; retrying", err, "topic", p.Topic, "partition", p.Partition)
 	}
 }
 
@@ -175,7 +175,7 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 func (c *topicReader) isDeleted(ctx context.Context, p *partition) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	counts, err := c.session.broker.Recount(ctx, []string{p.Topic})
+	counts, err := c.env.broker.Recount(ctx, []string{p.Topic})
 	return err == nil && counts[p.Topic] <= p.Partition
 }
 
@@ -194,7 +194,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		return nil
 	}
 	e.producer = c.producers.observe(r, e)
-	key, err := c.session.format.decodeKey(ctx, p.Topic, r)
+	key, err := c.env.format.decodeKey(ctx, p.Topic, r)
 	if err != nil {
 		return topicError(ctx, err)
 	}
@@ -208,19 +208,19 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	if err := c.markOutdatedStub(ctx, e, r); err != nil {
 		return err
 	}
-	value, err := c.session.format.decodeValue(ctx, p.Topic, r)
+	value, err := c.env.format.decodeValue(ctx, p.Topic, r)
 	switch {
 	case err != nil:
 		return topicError(ctx, err)
 	case value == nil, key.Avro == unknownSchema && value.Kind == message.Upsert:
 		value, e.flags = new(message.Value), e.flags|flagUnreadable
-	case value.Kind == message.Truncate && !c.session.sink.Mirror: // a consumer that keeps the last message of each key misses it
+	case value.Kind == message.Truncate && !c.env.sink.Mirror: // a consumer that keeps the last message of each key misses it
 		if t := c.index.byName[c.index.fold(string(value.Schema), string(value.Table))]; t != nil {
 			t.truncations[when] = &entry{sequence: e.sequence, time: e.time}
 		}
 	}
 	// On a compacted Kafka topic, the rows of a table without a key have an empty one.
-	emptyKey := r.Key != nil && e.is(flagOwn) && c.session.sink.Kafka != nil && value.Kind != message.Truncate
+	emptyKey := r.Key != nil && e.is(flagOwn) && c.env.sink.Kafka != nil && value.Kind != message.Truncate
 	if len(r.Key) == 0 && !emptyKey || value.Kind == message.Statement {
 		return nil
 	}
@@ -236,7 +236,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	}
 	e.table = c.index.find(key, value)
 	switch unmatched := e.table == otherTable && e.is(flagOwn); {
-	case unmatched && c.session.sink.Mirror && c.index.lacksOrigin(key):
+	case unmatched && c.env.sink.Mirror && c.index.lacksOrigin(key):
 		// It is from before unique_keys, so no newer message replaces it, and compaction would keep it for good.
 		if t := c.index.byName[c.index.fold(string(value.Schema), string(value.Table))]; t != nil {
 			e.table = t.id
@@ -294,7 +294,7 @@ func (c *topicReader) epochFlags(sequence int64) (flags uint32) {
 	if sequence < c.secondEpoch {
 		flags |= flagFirstEpoch
 	}
-	if sequence >= c.session.saved.Offset {
+	if sequence >= c.env.saved.Offset {
 		flags |= flagCurrentEpoch
 	}
 	return flags | flagSequenced

@@ -45,7 +45,7 @@ func Rehearse(ctx context.Context, cfg *config.Config, d *config.Destination, s 
 		return nil, err
 	}
 	defer v.Close()
-	selected, err := v.session.prepare(ctx, factory.MatchTables(opts.Tables))
+	selected, err := v.env.prepare(ctx, factory.MatchTables(opts.Tables))
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ type rehearsal struct {
 
 func (r *rehearsal) run(ctx context.Context) (results []*Rehearsal, err error) {
 	for _, t := range r.tables {
-		r.evidence = append(r.evidence, newEvidence(r.session, t))
+		r.evidence = append(r.evidence, newEvidence(r.env, t))
 	}
 	var topics []*rehearsedTopic
 	for _, topic := range r.topics {
@@ -134,7 +134,7 @@ func (r *rehearsal) awaitOldTool(ctx context.Context, topics []*rehearsedTopic) 
 	for slices.ContainsFunc(topics, func(t *rehearsedTopic) bool { return len(t.waiting) > 0 }) {
 		// The proof needs one more round, because another partition may get an earlier change later.
 		caughtUp = r.lastCommit.After(began.Add(clockSkew))
-		r.session.opts.Progress(Progress{Step: "waiting for the old tool"})
+		r.env.opts.Progress(Progress{Step: "waiting for the old tool"})
 		if err := backoff.Wait(ctx); err != nil {
 			return false, err
 		}
@@ -143,7 +143,7 @@ func (r *rehearsal) awaitOldTool(ctx context.Context, topics []*rehearsedTopic) 
 				return false, fmt.Errorf("topic %s: %w", t.topic.name, err)
 			}
 		}
-		if caughtUp || time.Since(began) > r.session.opts.Wait {
+		if caughtUp || time.Since(began) > r.env.opts.Wait {
 			return caughtUp, nil
 		}
 	}
@@ -156,11 +156,11 @@ var errHasRows = errors.New("the table has rows")
 // With a limit, or if the table cannot be compared, it only asks whether there is a row.
 func (r *rehearsal) countRows(ctx context.Context, e *evidence) {
 	t := e.table
-	if t.result.Err != nil || r.session.opts.Limit > 0 {
-		e.hasRows = r.session.source.Scan(ctx, t.name, "", 1, func(*event.Event) error { return errHasRows }) != nil
+	if t.result.Err != nil || r.env.opts.Limit > 0 {
+		e.hasRows = r.env.source.Scan(ctx, t.name, "", 1, func(*event.Event) error { return errHasRows }) != nil
 		return
 	}
-	reader := rowReader{session: r.session, selection: r.selection, digester: t.comparison.topicReader.digester}
+	reader := rowReader{env: r.env, selection: r.selection, digester: t.comparison.topicReader.digester}
 	err := reader.scan(ctx, t, "", func(rows *event.Event) error {
 		return reader.digest(ctx, t, rows, func(*entry, int64) error {
 			e.rows++

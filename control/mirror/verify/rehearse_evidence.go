@@ -75,7 +75,7 @@ const keySettings = "compatibility, key_columns or the codec's key settings"
 
 // evidence collects what the pairs of one table show. It does no I/O, except to fetch schemas.
 type evidence struct {
-	session *session
+	env     *environment
 	table   *table
 	columns map[string]*event.Column // by their names in messages
 
@@ -92,8 +92,8 @@ type mismatchGroup struct {
 	newest int64 // the time of its last message
 }
 
-func newEvidence(s *session, t *table) *evidence {
-	e := &evidence{session: s, table: t, columns: map[string]*event.Column{}, groups: map[[2]string]*mismatchGroup{}}
+func newEvidence(s *environment, t *table) *evidence {
+	e := &evidence{env: s, table: t, columns: map[string]*event.Column{}, groups: map[[2]string]*mismatchGroup{}}
 	if t.result.Err == nil {
 		for i, c := range t.layout.Value.Columns {
 			e.columns[s.fieldName(c.Name)] = &t.layout.Value.Columns[i]
@@ -151,7 +151,7 @@ func (e *evidence) eachValue(p *pair, visit func(kind string, c *event.Column, t
 		at := slices.IndexFunc(p.theirs.row, func(f message.Field) bool { return string(f.Name) == string(ours.Name) })
 		if c := e.columns[string(ours.Name)]; c != nil && at >= 0 {
 			theirs := &p.theirs.row[at]
-			if kind := judgeValue(&e.session.format.Format, c, theirs, ours); kind != "" {
+			if kind := judgeValue(&e.env.format.Format, c, theirs, ours); kind != "" {
 				visit(kind, c, theirs, ours)
 			}
 		}
@@ -195,7 +195,7 @@ func (e *evidence) add(p *pair) {
 		if kind != kindEqual {
 			m.Key = ours.label
 			m.New = string(ourValue.Value)
-			m.Setting = settingFor(&e.session.format.Format, c)
+			m.Setting = settingFor(&e.env.format.Format, c)
 			if !c.Masked && c.TruncatedTo == 0 {
 				m.Old = string(theirValue.Value)
 			}
@@ -218,7 +218,7 @@ func (e *evidence) conclude(caughtUp, keepsOldRows bool) *Rehearsal {
 	for _, id := range slices.SortedFunc(maps.Keys(e.groups), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		e.classify(r, e.groups[id], caughtUp)
 	}
-	isOutbox := e.session.outboxOf(t.Name) != nil // it has events even if it has no rows
+	isOutbox := e.env.outboxOf(t.Name) != nil // it has events even if it has no rows
 	unverifiable := r.Compared == 0 && e.hasRows
 	publishesNothing := t.Refused() && !e.hasRows && !isOutbox
 	switch {

@@ -31,7 +31,7 @@ func (e *evidence) compareLayouts(ctx context.Context) (err error) {
 		return nil
 	}
 	theirs, ours := e.newest.theirs, e.newest.ours
-	f := e.session.format
+	f := e.env.format
 	// Only their schemas differ, so this shows no value that the sink would hide.
 	if theirs.keyText == ours.keyText && string(theirs.key) != string(ours.key) {
 		e.noteLayout(kindKey, "", string(theirs.key), string(ours.key), keySettings)
@@ -61,7 +61,7 @@ func (e *evidence) noteLayout(kind, column, theirs, ours, setting string) {
 		return
 	}
 	if c := e.columns[column]; c != nil && kind == kindSchema {
-		setting = settingFor(&e.session.format.Format, c)
+		setting = settingFor(&e.env.format.Format, c)
 	}
 	theirs, ours = excerpts(theirs, ours)
 	e.layout = append(e.layout, Mismatch{Kind: kind, Column: column, Old: theirs, New: ours, Setting: setting})
@@ -70,14 +70,14 @@ func (e *evidence) noteLayout(kind, column, theirs, ours, setting string) {
 // compareAvro compares the types in the schemas, and returns the old tool's value as JSON.
 // Values may get a new version, but a key with another schema gets another ID, and so other bytes.
 func (e *evidence) compareAvro(ctx context.Context) ([]byte, error) {
-	f := e.session.format
+	f := e.env.format
 	topic := e.table.result.Topic
 	record := e.newest.theirs.record
 	to, err := f.shaped.Preview(ctx, &event.Event{Table: e.table.definition}, nil)
 	if err != nil {
 		return nil, err
 	}
-	if e.session.sink.Kafka != nil { // Pulsar's keys have no ID
+	if e.env.sink.Kafka != nil { // Pulsar's keys have no ID
 		e.noteLayout(kindKey, "", sortedJSON(f.avro.Definition(topic, record.Key, nil)), sortedJSON(to.Schemas.Key.Definition), keySettings)
 	}
 	for _, c := range avro.Compare(f.avro.Definition(topic, record.Value, record.SchemaVersion), to.Schemas.Value.Definition) {
@@ -136,9 +136,9 @@ func (e *evidence) compareFields(theirs, ours messageLayout) {
 	names := maps.Clone(theirs.fields)
 	maps.Copy(names, ours.fields)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		isColumn := e.columns[name] != nil || e.session.columnOf(e.table, []byte(name)) >= 0
+		isColumn := e.columns[name] != nil || e.env.columnOf(e.table, []byte(name)) >= 0
 		setting := "columns"
-		switch f := e.session.format; {
+		switch f := e.env.format; {
 		case isColumn:
 		case theirs.isBootstrap:
 			continue
@@ -157,7 +157,7 @@ func (e *evidence) compareSchemas(theirs, ours *connectField) {
 		return
 	}
 	e.noteLayout(kindSchema, "", theirs.Name, ours.Name, "debezium.topic.prefix or debezium.schema.name.adjustment.mode")
-	if e.session.format.Envelope == message.Debezium {
+	if e.env.format.Envelope == message.Debezium {
 		theirs, ours = cmp.Or(theirs.field("after"), theirs), cmp.Or(ours.field("after"), ours)
 	}
 	for _, field := range ours.Fields {

@@ -74,10 +74,10 @@ func (c *rehearsedTopic) compare(ctx context.Context) error {
 		return err
 	}
 	// A change can be published before SELECT sees it.
-	if err := c.session.source.WaitVisible(ctx); err != nil {
+	if err := c.env.source.WaitVisible(ctx); err != nil {
 		return err
 	}
-	progress := c.selection.startStep(Progress{Step: "comparing topic " + c.topic.name, Unit: "rows"}, c.session.opts.RowRate)
+	progress := c.selection.startStep(Progress{Step: "comparing topic " + c.topic.name, Unit: "rows"}, c.env.opts.RowRate)
 	var batch []*entry // the last message of each key
 	flush := func() error {
 		err := c.compareBatch(ctx, batch)
@@ -121,11 +121,11 @@ func (c *rehearsedTopic) sortMessages(ctx context.Context, sorted *extsort.Sorte
 		}
 		return nil
 	}
-	limit := c.session.opts.Limit
+	limit := c.env.opts.Limit
 	share := max(1, limit/len(c.partitions))
 	// In a shared topic, the last messages of a quiet table can be anywhere.
-	if limit > 0 && c.session.sink.Kafka != nil && len(c.topic.tables) == 1 && !c.topic.partial {
-		states, _ := Observer{c.session}.InspectTopics(ctx, []string{c.topic.name}) // without them, all is read
+	if limit > 0 && c.env.sink.Kafka != nil && len(c.topic.tables) == 1 && !c.topic.partial {
+		states, _ := Observer{c.env}.InspectTopics(ctx, []string{c.topic.name}) // without them, all is read
 		if ends := states[c.topic.name].Ends; len(ends) == len(c.partitions) {
 			for i, p := range c.partitions {
 				p.Offset = max(0, ends[i]-3*int64(share)) // tombstones and commit markers have offsets too
@@ -175,7 +175,7 @@ func (c *rehearsedTopic) compareBatch(ctx context.Context, batch []*entry) error
 		}
 		t := c.selection.tables[e.table]
 		record := &sink.Record{Key: e.label, Value: e.image, SchemaVersion: e.stored}
-		key, value, err := c.session.format.decode(ctx, c.topic.name, record)
+		key, value, err := c.env.format.decode(ctx, c.topic.name, record)
 		if err != nil {
 			return topicError(ctx, err)
 		}
@@ -206,7 +206,7 @@ func (c *rehearsedTopic) compareBatch(ctx context.Context, batch []*entry) error
 // findOurs completes pairs, whose messages gave the row images. An image and its row
 // are matched by the key that the sink would give them.
 func (c *rehearsedTopic) findOurs(ctx context.Context, t *table, pairs []*pair, images [][]byte) error {
-	f := c.session.format
+	f := c.env.format
 	byKey := map[keyDigest][]*pair{}
 	each := func(with *encode.Previewer, rows *event.Event, visit func(keyDigest, *sink.Message, *message.Key, *message.Value)) error {
 		return f.preview(ctx, with, asInserts(rows), func(m *sink.Message, key *message.Key, value *message.Value) error {
@@ -224,7 +224,7 @@ func (c *rehearsedTopic) findOurs(ctx context.Context, t *table, pairs []*pair, 
 	if err != nil {
 		return err
 	}
-	return c.session.source.Lookup(ctx, t.name, t.definition, images, func(rows *event.Event) error {
+	return c.env.source.Lookup(ctx, t.name, t.definition, images, func(rows *event.Event) error {
 		if t.layout.Filtered {
 			// As in an inspection, a row that the filter drops need not be encodable.
 			_ = each(f.unfiltered, rows, func(digest keyDigest, _ *sink.Message, _ *message.Key, _ *message.Value) {
@@ -237,7 +237,7 @@ func (c *rehearsedTopic) findOurs(ctx context.Context, t *table, pairs []*pair, 
 			for _, p := range byKey[digest] {
 				p.ours = newRowMessage(key, value.Row, m.Partition)
 				p.ours.record = &sink.Record{Value: bytes.Clone(m.Value)}
-				if m.Partition < 0 && len(c.session.sink.Partitioning) == 0 {
+				if m.Partition < 0 && len(c.env.sink.Partitioning) == 0 {
 					// An Avro key starts with the ID of its schema, which stays if the schema does.
 					p.ours.partition = sink.Partition(p.theirs.record.Key, int32(len(c.partitions)))
 				}
@@ -260,7 +260,7 @@ func (c *rehearsedTopic) addPairs(e *evidence, pairs []*pair) {
 // addLater compares a message that followed the first read with the row that waits for it.
 func (c *rehearsedTopic) addLater(m *decodedMessage) error {
 	if r := c.rehearsal; !m.is(flagTombstone | flagUnreadable) {
-		if at := c.session.format.CommitTime(); at.After(r.lastCommit) {
+		if at := c.env.format.CommitTime(); at.After(r.lastCommit) {
 			r.lastCommit = at
 		}
 	}

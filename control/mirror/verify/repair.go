@@ -21,18 +21,18 @@ const (
 // Rows follow removals, because a consumer may equate a removed key with a live one.
 // If keys may have moved, the rows also go first, so that a failure loses none.
 func (s *selection) repair(ctx context.Context, send Send) error {
-	if err := s.session.checkUnchanged(ctx); err != nil {
+	if err := s.env.checkUnchanged(ctx); err != nil {
 		return err
 	}
 	if err := s.nominees.beforeRepair(ctx); err != nil {
 		return err
 	}
 	s.attempts.startRound()
-	began, moving := s.session.opts.Drift.Now(), map[*table]bool{}
+	began, moving := s.env.opts.Drift.Now(), map[*table]bool{}
 	for _, t := range s.tables {
 		moving[t] = t.countKeys(func(b *bucket) bool { return b.applied() && b.movesRows() && b.repairs.Deletes > 0 }) > 0
 	}
-	batch := repairBatch{session: s.session, selection: s, send: send}
+	batch := repairBatch{env: s.env, selection: s, send: send}
 	err := batch.sendAll(ctx, func(t *table, _ *bucket, kind step) bool { return moving[t] && kind == stepRow })
 	if err != nil {
 		return err
@@ -63,8 +63,8 @@ func (b *bucket) movesRows() bool { return b.MayHaveMoved || b.Replaced }
 // publishedAll reports whether every row of a table's plan has reached the topic.
 func (s *selection) publishedAll(t *table, since time.Time) bool {
 	omitted := t.countKeys(func(b *bucket) bool { return b.applied() && !b.Remove && b.repairs.Rows < b.keys })
-	oversized := s.session.opts.Drift.Of(s.session.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
-	return omitted == 0 && (!oversized || s.session.sink.Oversize == "dead_letter") // that policy has sent a stub
+	oversized := s.env.opts.Drift.Of(s.env.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
+	return omitted == 0 && (!oversized || s.env.sink.Oversize == "dead_letter") // that policy has sent a stub
 }
 
 // mayEquateKeys reports whether a database could map a removed key to a live row.
@@ -82,7 +82,7 @@ func (s *sinkCursor) checkUnchanged(ctx context.Context) error {
 
 // repairBatch collects the content of one request after another.
 type repairBatch struct {
-	session   *session
+	env       *environment
 	selection *selection
 	send      Send
 	repeating map[*table]bool // their rows have been counted
@@ -117,12 +117,12 @@ func (r *repairBatch) sendAll(ctx context.Context, selected func(*table, *bucket
 
 // republish sends all rows of a table, after the removal of keys whose rows are unknown.
 func (r *repairBatch) republish(ctx context.Context, t *table) error {
-	r.session.opts.Progress(Progress{Step: "republishing " + t.result.Table})
-	if r.session.opts.Automatic == nil {
-		return r.send(&Request{Table: r.session.sinkTable(t.name), AllRows: true})
+	r.env.opts.Progress(Progress{Step: "republishing " + t.result.Table})
+	if r.env.opts.Automatic == nil {
+		return r.send(&Request{Table: r.env.sinkTable(t.name), AllRows: true})
 	}
 	// Unlike a snapshot, repair requests obey load, and leave out a row that does not fit.
-	err := r.session.source.ScanKeys(ctx, t.name, t.fill.where, func(e *event.Event) error {
+	err := r.env.source.ScanKeys(ctx, t.name, t.fill.where, func(e *event.Event) error {
 		return r.addRows(ctx, t, e)
 	})
 	if err != nil {
@@ -164,7 +164,7 @@ func (r *repairBatch) flush(ctx context.Context) error {
 	if err != nil || len(items) == 0 {
 		return err
 	}
-	request := &Request{Table: r.session.sinkTable(t.name), Layout: snapshot.Layout(t.definition), Former: t.former}
+	request := &Request{Table: r.env.sinkTable(t.name), Layout: snapshot.Layout(t.definition), Former: t.former}
 	for _, item := range items {
 		switch item.Step {
 		case stepTombstone:
@@ -184,7 +184,7 @@ func (r *repairBatch) flush(ctx context.Context) error {
 		request.Compared = t.comparison.checkedEnds()
 	}
 	done, plan := &t.result.Repaired, t.result.Plan
-	r.session.opts.Progress(Progress{Step: "repairing " + t.result.Table, Unit: "keys", Done: done.Rows + done.Deletes, Total: plan.Rows + plan.Deletes})
+	r.env.opts.Progress(Progress{Step: "repairing " + t.result.Table, Unit: "keys", Done: done.Rows + done.Deletes, Total: plan.Rows + plan.Deletes})
 	if err := r.send(request); err != nil {
 		return err
 	}

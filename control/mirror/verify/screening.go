@@ -21,7 +21,7 @@ type screening struct {
 }
 
 func newScreening(r *topicReader) *screening {
-	return &screening{topicReader: r, rows: rowReader{session: r.session, selection: r.selection, digester: r.digester}, briefs: r.session.opts.newPasses(briefKeyBytes, unlimited)}
+	return &screening{topicReader: r, rows: rowReader{env: r.env, selection: r.selection, digester: r.digester}, briefs: r.env.opts.newPasses(briefKeyBytes, unlimited)}
 }
 
 func (s *screening) readMessages(ctx context.Context, when phase) error {
@@ -38,7 +38,7 @@ func (s *screening) needs(e *entry) bool { return s.briefs.includes(&e.key) }
 func (s *screening) addMessage(m *decodedMessage) error {
 	b := &s.current
 	b.entry, b.value, b.shape = m.entry, uint64(m.keyNames), unlisted|extraColumns
-	if mayTruncate := s.session.format.Connect && !s.session.sink.Mirror; !mayTruncate {
+	if mayTruncate := s.env.format.Connect && !s.env.sink.Mirror; !mayTruncate {
 		b.sequence = 0 // it only tells the messages before a TRUNCATE from those after it
 	}
 	if m.upsert && s.briefs.includes(&m.key) {
@@ -59,7 +59,7 @@ func (s *screening) summarize(b *brief, set *columnSet) {
 		return
 	case common == len(set.ids):
 		b.shape = allColumns
-	case s.session.format.omitsNulls: // an absent column may be NULL, or newer than the message
+	case s.env.format.omitsNulls: // an absent column may be NULL, or newer than the message
 		b.shape = unlisted
 	default:
 		b.shape = set.listShape(s.columns)

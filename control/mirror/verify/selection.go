@@ -13,7 +13,7 @@ import (
 
 // selection is the tables of one comparison, with all that lasts until its repairs are confirmed.
 type selection struct {
-	session   *session
+	env       *environment
 	selected  func(connector.TableName) bool
 	described map[connector.TableName]connector.DescribedTable // only for small and merged tables
 	tables    []*table
@@ -25,13 +25,13 @@ type selection struct {
 }
 
 // prepare describes the selected tables, and groups them by topic.
-func (s *session) prepare(ctx context.Context, selected func(connector.TableName) bool) (*selection, error) {
+func (s *environment) prepare(ctx context.Context, selected func(connector.TableName) bool) (*selection, error) {
 	return s.withRenames(ctx, func() (*selection, error) { return s.describeTables(ctx, selected) })
 }
 
 // withRenames repeats describe if it may not have known the renames that came after the schema
 // history was loaded. Rules follow them (I16).
-func (s *session) withRenames(ctx context.Context, describe func() (*selection, error)) (*selection, error) {
+func (s *environment) withRenames(ctx context.Context, describe func() (*selection, error)) (*selection, error) {
 	described, err := describe()
 	if err != nil || !described.mayLackRenames() {
 		return described, err
@@ -50,8 +50,8 @@ func (s *session) withRenames(ctx context.Context, describe func() (*selection, 
 }
 
 func (s *selection) mayLackRenames() bool {
-	hides := len(s.session.destination.Columns)+len(s.session.sink.Columns)+len(s.session.sink.Filters) > 0
-	if hides && s.session.statements != s.session.opts.Drift.Statements() {
+	hides := len(s.env.destination.Columns)+len(s.env.sink.Columns)+len(s.env.sink.Filters) > 0
+	if hides && s.env.statements != s.env.opts.Drift.Statements() {
 		return true
 	}
 	return slices.ContainsFunc(s.tables, func(t *table) bool {
@@ -61,12 +61,12 @@ func (s *selection) mayLackRenames() bool {
 }
 
 // describeTables is prepare with the lineage that is known so far.
-func (s *session) describeTables(ctx context.Context, selected func(connector.TableName) bool) (*selection, error) {
+func (s *environment) describeTables(ctx context.Context, selected func(connector.TableName) bool) (*selection, error) {
 	topics, routed, err := s.route(ctx, selected)
 	if err != nil {
 		return nil, err
 	}
-	described := &selection{session: s, selected: selected}
+	described := &selection{env: s, selected: selected}
 	for _, name := range topics {
 		described.addTopic(ctx, name, routed[name])
 	}
@@ -74,26 +74,26 @@ func (s *session) describeTables(ctx context.Context, selected func(connector.Ta
 }
 
 func (s *selection) addTopic(ctx context.Context, name string, routed []connector.TableName) {
-	topic, flat := &topic{name: name}, s.session.format.Envelope == message.Flat
+	topic, flat := &topic{name: name}, s.env.format.Envelope == message.Flat
 	var tables []*table
 	origins := map[string]bool{}
 	rivals := map[connector.TableName]bool{} // their rows can have the keys of selected ones
 	for _, selected := range []bool{true, false} {
-		if !selected && (len(tables) == len(routed) || s.session.standsApart(ctx, tables[0], routed)) {
+		if !selected && (len(tables) == len(routed) || s.env.standsApart(ctx, tables[0], routed)) {
 			break
 		}
 		for _, n := range routed {
 			if s.selected(n) != selected {
 				continue
 			}
-			rivals[n] = !selected && s.session.canShareKeys(ctx, tables[0], n)
+			rivals[n] = !selected && s.env.canShareKeys(ctx, tables[0], n)
 			if matters := selected || rivals[n] || flat; !matters { // flat messages do not name their table
 				continue
 			}
-			t := &table{name: n, result: Result{Name: n, Destination: s.session.destination.Name, Sink: s.session.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
-			t.former, t.result.Dropped = s.session.dropped[n]
+			t := &table{name: n, result: Result{Name: n, Destination: s.env.destination.Name, Sink: s.env.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
+			t.former, t.result.Dropped = s.env.dropped[n]
 			t.definition = s.described[n].Table
-			t.result.Err = s.session.describe(ctx, t)
+			t.result.Err = s.env.describe(ctx, t)
 			tables = append(tables, t)
 			if len(t.layout.Key) > 0 {
 				looksLikeAnother := flat && origins[t.layout.KeyValue]
@@ -130,14 +130,14 @@ func (s *selection) addTopic(ctx context.Context, name string, routed []connecto
 
 // omitted reports whether a table is selected, but was not compared.
 func (s *selection) omitted(of drift.SinkTable) (connector.TableName, bool) {
-	name := TableName(drift.ListedTable{SinkTable: of, Caseless: s.session.listing.caseless})
+	name := TableName(drift.ListedTable{SinkTable: of, Caseless: s.env.listing.caseless})
 	return name, s.selected(name) && !slices.ContainsFunc(s.tables, func(t *table) bool { return t.name == name })
 }
 
 // compare replaces the plan, and the results of the topics' tables.
 func (s *selection) compare(ctx context.Context, topics []*topic, report func(*Result)) error {
 	s.plan.clear()
-	s.plan = newPlan(&s.session.opts)
+	s.plan = newPlan(&s.env.opts)
 	return s.compareMore(ctx, topics, report)
 }
 

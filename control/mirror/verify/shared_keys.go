@@ -24,7 +24,7 @@ func (c *keyJudge) addRow(g *keyGroup, h *history, row *entry) {
 	h.row = row
 	// Even if messages name their table, compaction keeps only one. But a lookup of some keys
 	// often meets a row that is moving between two tables.
-	if !c.session.sink.Mirror || c.selection.nominees != nil {
+	if !c.env.sink.Mirror || c.selection.nominees != nil {
 		return
 	}
 	for _, other := range g.histories {
@@ -55,7 +55,7 @@ func (c *keyJudge) sharedKeyError(a, b *entry) error {
 	} else if t.keyIsUnique() {
 		for i := range min(len(keyOfA), len(keyOfB)) {
 			if !bytes.Equal(keyOfA[i].Raw(), keyOfB[i].Raw()) {
-				fix = c.session.losslessFix(t, keyOfA[i].Column())
+				fix = c.env.losslessFix(t, keyOfA[i].Column())
 			}
 		}
 	}

@@ -93,7 +93,7 @@ func (c *keyJudge) settleSlots(g *keyGroup) error {
 			continue // the row may be moving
 		case lingers && h.row == nil && t.hasEarlierDates(m):
 			d.mismatch, d.rowKnown = otherDates, false
-		case d.RowElsewhere && h.row.keyBytes == m.keyBytes && c.session.sink.KeyChange == "update":
+		case d.RowElsewhere && h.row.keyBytes == m.keyBytes && c.env.sink.KeyChange == "update":
 			continue // that setting leaves it
 		case d.RowElsewhere, slices.ContainsFunc(g.slots, func(other *entry) bool { return other != m && other.keyBytes == m.keyBytes }):
 			d.mismatch = otherPartition

@@ -41,7 +41,7 @@ type smallTopic struct {
 }
 
 // proveSmall returns the results of the topics that batches prove equal, in the order of the listing.
-func (s *session) proveSmall(ctx context.Context, selected func(connector.TableName) bool) (proven []*Result, _ error) {
+func (s *environment) proveSmall(ctx context.Context, selected func(connector.TableName) bool) (proven []*Result, _ error) {
 	topics, routed, err := s.route(ctx, selected)
 	if err != nil {
 		return nil, err
@@ -75,13 +75,13 @@ func (s *session) proveSmall(ctx context.Context, selected func(connector.TableN
 }
 
 // describeSmall is describeTables for the topics whose tables need no statements of their own.
-func (s *session) describeSmall(ctx context.Context, names []connector.TableName) (*selection, error) {
+func (s *environment) describeSmall(ctx context.Context, names []connector.TableName) (*selection, error) {
 	described, err := s.source.DescribeAll(ctx, names)
 	if err != nil {
 		return nil, err
 	}
 	lacks := func(n connector.TableName) bool { return described[n].Table == nil }
-	small := &selection{session: s, described: described, selected: func(n connector.TableName) bool { return !lacks(n) }}
+	small := &selection{env: s, described: described, selected: func(n connector.TableName) bool { return !lacks(n) }}
 	topics, routed, err := s.route(ctx, small.selected)
 	for _, name := range topics {
 		if !slices.ContainsFunc(routed[name], lacks) {
@@ -101,7 +101,7 @@ func newSmallTopics(s *selection) *smallTopics {
 			continue
 		}
 		m := &smallTopic{comparison: newComparison(s, topic), room: smallMessages * len(topic.tables)}
-		opts := s.session.opts
+		opts := s.env.opts
 		opts.sortMemory = min(opts.sortMemory, smallMemory*len(topic.tables))
 		m.screening = newScreening(m.topicReader)
 		m.screening.briefs = opts.newPasses(briefKeyBytes, unlimited)
@@ -122,7 +122,7 @@ func (b *smallTopics) prove(ctx context.Context) (proven []*Result, _ error) {
 		return nil, err
 	}
 	var scanned time.Time
-	all := batch{session: b.selection.session, contents: b, compared: newTableIndex(b.selection.tables).has, snapshotsEnd: first.snapshotsEnd, screens: true}
+	all := batch{env: b.selection.env, contents: b, compared: newTableIndex(b.selection.tables).has, snapshotsEnd: first.snapshotsEnd, screens: true}
 	if err := all.read(ctx, &scanned); err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func (b *smallTopics) keep(ctx context.Context, step func(*smallTopic) error) er
 }
 
 func (b *smallTopics) readMessages(ctx context.Context, when phase) error {
-	s := b.selection.session
+	s := b.selection.env
 	var topics []string
 	for _, m := range b.members {
 		topics = append(topics, m.topic.name)
@@ -209,7 +209,7 @@ func (b *smallTopics) readTables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	after, err := b.selection.session.source.DescribeAll(ctx, read)
+	after, err := b.selection.env.source.DescribeAll(ctx, read)
 	altered := func(t *table) bool {
 		now := after[t.name].Table
 		return now == nil || snapshot.Layout(now) != snapshot.Layout(t.definition)
@@ -219,7 +219,7 @@ func (b *smallTopics) readTables(ctx context.Context) error {
 }
 
 func (m *smallTopic) readTable(ctx context.Context, t *table) error {
-	progress := m.selection.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Whole: true}, m.session.opts.RowRate)
+	progress := m.selection.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Whole: true}, m.env.opts.RowRate)
 	rows, err := m.selection.described[t.name].ReadAll(ctx, min(smallRows, progress.batch()))
 	switch {
 	case err != nil:

@@ -30,12 +30,12 @@ const (
 func (c *inspection) keepKey(m *entry, key *message.Key, stored []byte) {
 	t := c.tableOf(m)
 	if _, known := t.keyForms[m.keyNames]; !known && len(t.keyForms) < maxKeyForms {
-		t.keyForms[m.keyNames] = c.session.formOf(t, key)
+		t.keyForms[m.keyNames] = c.env.formOf(t, key)
 	}
 	switch {
 	case c.mayProtect(t, m, key):
 		m.flags |= flagProtected
-	case c.session.opts.DeleteExtra && m.is(flagOwn|flagAdopted) && len(stored)+snapshot.TombstoneOverhead <= snapshot.MaxRepairBytes:
+	case c.env.opts.DeleteExtra && m.is(flagOwn|flagAdopted) && len(stored)+snapshot.TombstoneOverhead <= snapshot.MaxRepairBytes:
 		m.stored, m.flags = stored, m.flags|flagStored
 	}
 }
@@ -75,14 +75,14 @@ func (s *shaper) formOf(t *table, key *message.Key) keyForm {
 
 // mayProtect reports whether a key may show a value that column rules hide by now.
 func (c *topicReader) mayProtect(t *table, m *entry, key *message.Key) bool {
-	underCurrentRules := c.session.hasCurrentSettings(m) && len(c.session.destination.Columns) == 0
+	underCurrentRules := c.env.hasCurrentSettings(m) && len(c.env.destination.Columns) == 0
 	if !t.hides || underCurrentRules {
 		return false
 	}
 	fields := t.columnFields(key)
 	for position, f := range fields {
-		i := c.session.columnOf(t, f.Name)
-		if i < 0 && t.keyForms[m.keyNames] == sameColumns && position < len(t.layout.Key) && !c.session.rulesHide(string(f.Name)) {
+		i := c.env.columnOf(t, f.Name)
+		if i < 0 && t.keyForms[m.keyNames] == sameColumns && position < len(t.layout.Key) && !c.env.rulesHide(string(f.Name)) {
 			i = t.layout.Key[position]
 		}
 		if i < 0 || !t.publishes(&t.definition.Columns[i], f.Value) {

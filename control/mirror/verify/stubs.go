@@ -35,7 +35,7 @@ func (c *topicReader) markOutdatedStub(ctx context.Context, e *entry, r *sink.Re
 }
 
 func (c *topicReader) isOutdatedStub(ctx context.Context, r *sink.Record) (bool, error) {
-	oversize := c.session.sink.Oversize
+	oversize := c.env.sink.Oversize
 	header := slices.IndexFunc(r.Headers, func(h sink.Header) bool { return h.Name == headername.Stub })
 	if header < 0 { // it lacks parts
 		return oversize != "split", nil
@@ -61,7 +61,7 @@ func overhead(r *sink.Record) int {
 // sizeLimit returns the size above which the sink makes stubs, or 0 if it is unknown. An epoch
 // keeps the first limit that it saw, so the broker's matters only for a topic that it has not used.
 func (c *topicReader) sizeLimit(ctx context.Context) (int, error) {
-	s := c.session
+	s := c.env
 	if s.sink.MaxMessage > 0 {
 		return int(s.sink.MaxMessage), nil
 	}

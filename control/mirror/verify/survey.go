@@ -13,7 +13,7 @@ const maxSurveyAge = time.Second
 // survey returns a readPartition that ends where the partitions end now, and saves most of
 // their requests. It leaves errors of the broker to readPartition.
 func (c *topicReader) survey(ctx context.Context) func(context.Context, *partition, func(*sink.Record) error) error {
-	scan, err := c.session.broker.Survey(ctx, map[string]int32{c.topic.name: int32(len(c.partitions))})
+	scan, err := c.env.broker.Survey(ctx, map[string]int32{c.topic.name: int32(len(c.partitions))})
 	if scan == nil || err != nil {
 		return c.readPartition
 	}

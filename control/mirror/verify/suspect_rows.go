@@ -70,6 +70,6 @@ func (s suspectRows) lookUp(ctx context.Context, c *inspection, t *table) (compl
 		e.index = row.index
 		return c.add(e)
 	}
-	err := c.session.source.Lookup(ctx, t.name, t.definition, images, func(rows *event.Event) error { return c.addRows(ctx, t, rows, add) })
+	err := c.env.source.Lookup(ctx, t.name, t.definition, images, func(rows *event.Event) error { return c.addRows(ctx, t, rows, add) })
 	return err == nil && len(missing) == 0 // the scan reports an error that lasts
 }

@@ -100,9 +100,9 @@ func (g *suspectGroup) addRow(t *table, verdict policy.Message) {
 
 func (g *suspectGroup) needsDetails(t *table, verdict policy.Message) bool {
 	t.screened[verdict]++
-	mayNeedNoMessage := verdict == policy.Absent && g.session.marksSelected(t)
+	mayNeedNoMessage := verdict == policy.Absent && g.env.marksSelected(t)
 	mayBeContested := verdict != policy.Absent && g.producers.hasPeer // a brief has no producer
-	return t.screened[verdict] <= g.session.opts.inspectedKeys || mayNeedNoMessage || mayBeContested
+	return t.screened[verdict] <= g.env.opts.inspectedKeys || mayNeedNoMessage || mayBeContested
 }
 
 func (g *suspectGroup) finish() {
@@ -124,7 +124,7 @@ func (g *suspectGroup) finish() {
 // keepRows adds the group's rows to those that can be looked up, or gives up on lookups.
 func (g *suspectGroup) keepRows() {
 	s := g.suspects
-	tooMany := g.verdict != unproven || len(s.rows)+len(g.onlyRows) > g.session.opts.inspectedKeys
+	tooMany := g.verdict != unproven || len(s.rows)+len(g.onlyRows) > g.env.opts.inspectedKeys
 	if s.rows == nil || tooMany || g.needsScan {
 		s.rows = nil
 		return

@@ -9,14 +9,14 @@ import (
 
 // MirrorCommands is sink.Broker.MirrorCommands. It fails if the broker is silent for too long.
 func (v *Verifier) MirrorCommands(ctx context.Context, topics []string) (map[string][]string, error) {
-	bounded, cancel := silence.Limit(ctx, v.session.brokerWait())
+	bounded, cancel := silence.Limit(ctx, v.env.brokerWait())
 	defer cancel()
-	return v.session.broker.MirrorCommands(bounded, topics)
+	return v.env.broker.MirrorCommands(bounded, topics)
 }
 
 // TablesWithKeys returns the selected tables that can be read, and whose messages have the keys of rows.
 func (v *Verifier) TablesWithKeys(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, _ error) {
-	s, err := v.session.prepare(ctx, selected)
+	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return nil, err
 	}

@@ -17,12 +17,12 @@ func (c *topicReader) sizeEstimator(ctx context.Context, partitions []*partition
 	if slices.ContainsFunc(partitions, func(p *partition) bool { return p.Segment > 0 || p.Offset > 0 }) {
 		return nil
 	}
-	if c.session.sink.Kafka == nil { // Pulsar's positions do not count messages
+	if c.env.sink.Kafka == nil { // Pulsar's positions do not count messages
 		rows := sync.OnceValue(func() int64 { return c.estimateRows(ctx) })
 		return func(int64) int64 { return rows() }
 	}
 	bounds := sync.OnceValue(func() ownership.TopicState {
-		states, _ := Observer{session: c.session}.InspectTopics(ctx, []string{c.topic.name})
+		states, _ := Observer{env: c.env}.InspectTopics(ctx, []string{c.topic.name})
 		return states[c.topic.name]
 	})
 	return func(done int64) int64 { return extrapolate(done, partitions, bounds()) }
@@ -46,7 +46,7 @@ func extrapolate(done int64, partitions []*partition, bounds ownership.TopicStat
 func (c *topicReader) estimateRows(ctx context.Context) (rows int64) {
 	sample := c.topic.tables[:min(len(c.topic.tables), maxEstimatedTables)]
 	for _, t := range sample {
-		n, err := c.session.source.EstimateRows(ctx, t.name)
+		n, err := c.env.source.EstimateRows(ctx, t.name)
 		if err != nil {
 			return 0
 		}

@@ -17,7 +17,7 @@ import (
 
 // noteUnreachable sets Result.Unreachable. A later comparison keeps it, because repairs can remove the evidence.
 func (c decider) noteUnreachable(ctx context.Context, t *table) (err error) {
-	readsOneKey := len(c.session.opts.Key) > 0
+	readsOneKey := len(c.env.opts.Key) > 0
 	if t.result.Unreachable == "" && !readsOneKey && c.selection.nominees == nil {
 		t.result.Unreachable, err = c.topicReader.whyUnreachable(ctx, t, c.topicReader.partitions)
 	}
@@ -33,12 +33,12 @@ func (c *Child) Unreachable(ctx context.Context, x *TopicIndex) (reason string, 
 // table's keys. An index forgets such keys. A mirror's own scans refuse tables that share a key.
 func (c *Child) MayCollide() bool {
 	topic := c.topicReader.topic
-	return len(topic.tables) > 1 && !topic.anonymous && !c.topicReader.session.sink.Mirror
+	return len(topic.tables) > 1 && !topic.anonymous && !c.topicReader.env.sink.Mirror
 }
 
 // whyUnreachable returns a value of drift.Record.Unreachable, or "". The partitions have been read.
 func (c *topicReader) whyUnreachable(ctx context.Context, t *table, partitions []*partition) (string, error) {
-	s := c.session
+	s := c.env
 	known := s.opts.Drift.Of(s.sinkTable(t.name), c.topic.name)
 	switch {
 	case known.OldestRemoval() == nil || known.Unreachable() != "":
@@ -61,7 +61,7 @@ func (s *services) hasEveryKey(known *drift.Table) bool {
 
 // mayHaveLostKeys is false only on evidence: the broker's offsets, the topic's policy, or a mirror's proof.
 func (c *topicReader) mayHaveLostKeys(ctx context.Context, t *table, known *drift.Table, partitions []*partition) (bool, error) {
-	s := c.session
+	s := c.env
 	hasHadMessages := len(partitions) > 0
 	if s.sink.Kafka != nil {
 		hasHadMessages = slices.ContainsFunc(partitions, func(p *partition) bool { return p.Offset > 0 })

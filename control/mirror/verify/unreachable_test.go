@@ -84,7 +84,7 @@ func TestUnreachableKeys(t *testing.T) {
 			c.history(w)
 		}
 		compared := w.newComparison(usualOptions)
-		s := compared.session
+		s := compared.env
 		s.broker = agingBroker{worldBroker{world: w}, c.untrimmed, c.keeps}
 		w.must(compared.findDifferences(t.Context()))
 

@@ -75,7 +75,7 @@ func (o *Options) newSorter(keyBytes, memory int) *extsort.Sorter {
 // Verifier compares and repairs the tables of one sink. It starts no goroutines and is not safe for
 // concurrent use.
 type Verifier struct {
-	session *session
+	env     *environment
 	current *selection               // of the last comparison
 	merged  map[string]*mergedTables // by topic
 }
@@ -87,8 +87,8 @@ func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.
 			WithFix("choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
 	}
 	opts.sortMemory, opts.inspectedKeys = sortMemory, inspectedKeys
-	v := &Verifier{session: newSession(&services{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}), current: new(selection), merged: map[string]*mergedTables{}}
-	if err := connect(v.session.services); err != nil {
+	v := &Verifier{env: newEnvironment(&services{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}), current: new(selection), merged: map[string]*mergedTables{}}
+	if err := connect(v.env.services); err != nil {
 		return nil, err
 	}
 	return v, nil
@@ -97,15 +97,15 @@ func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.
 // Close frees connections and temporary files.
 func (v *Verifier) Close() {
 	v.current.plan.clear()
-	v.session.close()
+	v.env.close()
 }
 
 // Observer returns the Observer of the sink.
-func (v *Verifier) Observer() Observer { return Observer{v.session} }
+func (v *Verifier) Observer() Observer { return Observer{v.env} }
 
 // Ping asks the source, the state store and the broker for metadata.
 func (v *Verifier) Ping(ctx context.Context) error {
-	s := v.session
+	s := v.env
 	if err := s.source.WaitVisible(ctx); err != nil {
 		return err
 	}
@@ -119,14 +119,14 @@ func (v *Verifier) Ping(ctx context.Context) error {
 // Compare verifies Options.Tables. It reports those that cannot be compared, and then the others
 // in the order of their topics' first tables.
 func (v *Verifier) Compare(ctx context.Context, report func(*Result)) error {
-	selected := factory.MatchTables(v.session.opts.Tables)
-	topics, _, err := v.session.route(ctx, selected)
+	selected := factory.MatchTables(v.env.opts.Tables)
+	topics, _, err := v.env.route(ctx, selected)
 	if err != nil {
 		return err
 	}
 	proven, err := v.ProveSmall(ctx, selected)
 	if err != nil {
-		v.session.log.Debug("cannot compare tables in batches; comparing each", "error", err)
+		v.env.log.Debug("cannot compare tables in batches; comparing each", "error", err)
 	}
 	isProven := map[connector.TableName]bool{}
 	byTopic := map[string][]*Result{}
@@ -156,7 +156,7 @@ func (v *Verifier) Compare(ctx context.Context, report func(*Result)) error {
 // ProveSmall returns the results of those selected tables that are small and equal, at little more
 // than one SELECT each. The others need a comparison. Its results also hold after an error.
 func (v *Verifier) ProveSmall(ctx context.Context, selected func(connector.TableName) bool) ([]*Result, error) {
-	return v.session.proveSmall(ctx, selected)
+	return v.env.proveSmall(ctx, selected)
 }
 
 // CompareTables compares some tables, one topic at a time, and reports each as soon as it is done.
@@ -184,13 +184,13 @@ func (v *Verifier) compare(ctx context.Context, selected func(connector.TableNam
 
 // begin replaces the current selection, and reports its tables that cannot be compared.
 func (v *Verifier) begin(ctx context.Context, selected func(connector.TableName) bool, report func(*Result)) (*selection, error) {
-	s, err := v.session.prepare(ctx, selected)
+	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return nil, err
 	}
 	v.current.plan.clear()
 	v.current = s
-	s.plan = newPlan(&v.session.opts)
+	s.plan = newPlan(&v.env.opts)
 	for _, t := range s.tables {
 		if t.result.Err != nil {
 			report(&t.result)
@@ -201,7 +201,7 @@ func (v *Verifier) begin(ctx context.Context, selected func(connector.TableName)
 
 // Comparable returns the selected tables that exist and can be compared. It reads no rows.
 func (v *Verifier) Comparable(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, err error) {
-	s, err := v.session.prepare(ctx, selected)
+	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +219,7 @@ func (v *Verifier) Repair(ctx context.Context, send Send) error { return v.curre
 // Confirm compares the topics that had a plan again, and updates their results. If an automatic repair
 // has only published some rows, it may compare just those. The results then keep their Scanned.
 func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
-	if err := v.session.loadFormat(ctx); err != nil { // the repair may have been the first use of a key's new form
+	if err := v.env.loadFormat(ctx); err != nil { // the repair may have been the first use of a key's new form
 		return err
 	}
 	repaired := slices.DeleteFunc(slices.Clone(v.current.topics), func(topic *topic) bool {
@@ -232,7 +232,7 @@ func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
 // every message, which saves a comparison. It reports those tables with only Result.Repaired, proves
 // nothing and removes nothing.
 func (v *Verifier) PublishNewColumns(ctx context.Context, selected func(connector.TableName) bool, send Send, report func(*Result)) error {
-	s, err := v.session.prepare(ctx, selected)
+	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return err
 	}
@@ -241,10 +241,10 @@ func (v *Verifier) PublishNewColumns(ctx context.Context, selected func(connecto
 
 // Unreadable returns the results of the selected tables that the source hides from the account.
 func (v *Verifier) Unreadable(ctx context.Context) (results []*Result, err error) {
-	denied, err := v.session.opts.Drift.FindDenied(ctx, v.session.source, v.session.destination, v.session.sink, nil)
+	denied, err := v.env.opts.Drift.FindDenied(ctx, v.env.source, v.env.destination, v.env.sink, nil)
 	for hidden, denial := range denied {
-		if name, omitted := v.current.omitted(hidden); omitted && !denial.Parent && v.session.opts.Drift.Of(hidden, "").Dropped.IsZero() {
-			results = append(results, &Result{Name: name, Destination: v.session.destination.Name, Sink: v.session.sink.Name, Table: hidden.Name(),
+		if name, omitted := v.current.omitted(hidden); omitted && !denial.Parent && v.env.opts.Drift.Of(hidden, "").Dropped.IsZero() {
+			results = append(results, &Result{Name: name, Destination: v.env.destination.Name, Sink: v.env.sink.Name, Table: hidden.Name(),
 				Err: errcode.SourcePrivilegeMissing.New(denial.Problem).WithFix(denial.Fix)})
 		}
 	}
@@ -254,7 +254,7 @@ func (v *Verifier) Unreadable(ctx context.Context) (results []*Result, err error
 
 // Dropped returns the names of the selected tables that no longer exist, whose topics may still have keys.
 func (v *Verifier) Dropped() (tables []string) {
-	for _, r := range v.session.opts.Drift.Records(v.session.sink.Name) {
+	for _, r := range v.env.opts.Drift.Records(v.env.sink.Name) {
 		if _, omitted := v.current.omitted(r.SinkTable); omitted && r.Cause == event.DriftDrop {
 			tables = append(tables, r.Name())
 		}

@@ -356,14 +356,14 @@ func (w *world) Lookup(_ context.Context, name connector.TableName, _ *event.Tab
 func (w *world) newComparison(o Options) *comparison {
 	d := &w.cfg.Destinations[0]
 	o.Progress, o.Drift, o.Automatic, o.Repair, o.DeleteExtra = func(Progress) {}, new(state.DriftLog), d.Sinks[0].AutoRepair, true, true
-	v := newSession(&services{opts: o, cfg: w.cfg, destination: d, sink: &d.Sinks[0], log: slog.New(slog.DiscardHandler), store: w.cursors, broker: worldBroker{world: w}, source: w})
+	v := newEnvironment(&services{opts: o, cfg: w.cfg, destination: d, sink: &d.Sinks[0], log: slog.New(slog.DiscardHandler), store: w.cursors, broker: worldBroker{world: w}, source: w})
 	v.saved = w.saved
 	v.settings = []byte("{}")
 	var err error
 	v.format, err = v.newFormat(bridge.UniqueKeys)
 	w.must(err)
 	v.format.partitions[worldTopic] = worldPartitions
-	s := &selection{session: v, plan: newPlan(&v.opts)}
+	s := &selection{env: v, plan: newPlan(&v.opts)}
 	for i, name := range w.names {
 		t := &table{id: int32(i), name: connector.TableName{Schema: "shop", Table: name}, definition: w.definition(name, len(columnHistory)-1)}
 		w.must(v.applyRules(w.t.Context(), t))

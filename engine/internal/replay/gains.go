@@ -34,20 +34,20 @@ type gains struct {
 
 	paced    bool         // the broker's answer covers all that was published
 	sent     atomic.Int64 // the last ordinal so far that may have a message
-	unproven atomic.Bool  // such a transaction is passing the gate
+	unproven atomic.Bool  // such a transaction is passing the barrier
 
 	mu     sync.Mutex
 	tables []connector.TableName // nil until they are listed
 }
 
-// protectGains takes over the gate.
+// protectGains takes over the barrier.
 func (w *replay) protectGains(s *state.Subscription, next *bridge.Recipe) {
 	// The broker's answer leaves out the messages that a reconciliation looks for.
 	g := &gains{replay: w, saved: s.Recipe, next: next, paced: s.State.Reconciling == nil}
-	w.gate.closesBefore = g.closesBefore
-	w.gate.beforePut = g.recordDrift
+	w.barrier.closesBefore = g.closesBefore
+	w.barrier.beforePut = g.recordDrift
 	if g.paced {
-		w.gate.admits = g.admit
+		w.barrier.admits = g.admit
 	}
 }
 
@@ -80,7 +80,7 @@ func loosened(saved, next *bridge.Recipe) []transform.FilterRule {
 	return append(only(saved.Rules.Filters, next.Rules.Filters), exemptions...)
 }
 
-// admit returns how many events may pass the gate now. If the broker has answered, it lets one
+// admit returns how many events may pass the barrier now. If the broker has answered, it lets one
 // transaction through at a time, once all earlier messages are acknowledged.
 func (g *gains) admit(ctx context.Context, events []*event.Event) (int, error) {
 	defer stuck.Wait(ctx).End() // for the broker
@@ -143,7 +143,7 @@ func (g *gains) closesBefore(e *event.Event) bool {
 	return closes
 }
 
-// recordDrift precedes the events that have passed the gate. It repeats the records for each such
+// recordDrift precedes the events that have passed the barrier. It repeats the records for each such
 // batch, because an operator may have acknowledged them since the last one.
 func (g *gains) recordDrift(ctx context.Context, _ []*event.Event) error {
 	g.mu.Lock()

@@ -73,11 +73,11 @@ type Job struct {
 type pipeline struct {
 	*Replayer
 	Job
-	id     meta.Identity
-	gate   *gate
-	server *server.Server
-	sink   sink.Sink
-	bridge *bridge.Bridge
+	id      meta.Identity
+	barrier *barrier
+	server  *server.Server
+	sink    sink.Sink
+	bridge  *bridge.Bridge
 }
 
 // open builds the reader and the ring. The caller adds the sink, and calls close.
@@ -94,11 +94,11 @@ func (r *Replayer) open(job Job, d *config.Destination, k factory.SourceState, c
 	}
 	source.OnLarge(r.Limiter.Track(d.RowFactor()))
 	source = factory.Watched(source, stuck.ScopeOf(job.Soft))
-	p := &pipeline{Replayer: r, Job: job, id: state.SinkID(d.Name, job.Config.Name), gate: &gate{Source: source, limit: -1}}
+	p := &pipeline{Replayer: r, Job: job, id: state.SinkID(d.Name, job.Config.Name), barrier: &barrier{Source: source, limit: -1}}
 	p.server = server.New(server.Options{Meta: cursors, Logger: r.Log, SaveInterval: r.Global.Meta.SaveInterval.Value()})
 	o := server.NewDestinationOptions(d)
 	o.Prepare = func(context.Context) error { return nil } // makes readers report a server change
-	if err := p.server.AddDestination(d.Name, p.gate, o); err != nil {
+	if err := p.server.AddDestination(d.Name, p.barrier, o); err != nil {
 		return nil, errors.Join(err, p.close())
 	}
 	return p, nil
@@ -108,7 +108,7 @@ func (r *Replayer) open(job Job, d *config.Destination, k factory.SourceState, c
 // progress, so that the row path needs no hooks for these rare cases. stopped is the
 // error of the bridge. background runs alongside, and may be nil.
 func (p *pipeline) publish(filter string, complete func(progress) (bool, error), background func(context.Context)) (stopped, err error) {
-	p.Observe(p.Job.Config.Name, &Parts{p.gate.Source, p.server, p.bridge})
+	p.Observe(p.Job.Config.Name, &Parts{p.barrier.Source, p.server, p.bridge})
 	defer p.Observe(p.Job.Config.Name, nil)
 	if err := p.server.Subscribe(p.Soft, p.id, filter, p.SubscribeOptions()...); err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (p *pipeline) publish(filter string, complete func(progress) (bool, error),
 		wg.Go(func() { background(ctx) })
 	}
 	for done := false; !done && err == nil && retry.Sleep(ctx, progressInterval) == nil; {
-		reader := p.gate.Status() // first, so that the ring has all that it reports
+		reader := p.barrier.Status() // first, so that the ring has all that it reports
 		if ring := p.server.Status()[0]; len(ring.Subscriptions) > 0 {
 			done, err = complete(progress{event.Position{File: reader.File, Offset: reader.Offset, ServerUUID: reader.ServerUUID}, ring})
 		}

@@ -44,13 +44,13 @@ func (r *Replayer) Replay(job Job, step recovery.Replay, successor *bridge.Recip
 	}
 	var stopped error
 	if err = w.build(&previous, recipe, successor); err == nil {
-		w.end, err = p.gate.End(job.Soft)
+		w.end, err = p.barrier.End(job.Soft)
 	}
 	if err == nil {
 		if job.Sent != nil && job.Sent.ServerUUID == w.end.ServerUUID {
 			w.end = *job.Sent
 		}
-		p.gate.closesBefore = w.isAfterEnd
+		p.barrier.closesBefore = w.isAfterEnd
 		if mayGain(recipe, successor) {
 			w.protectGains(step.Saved, successor)
 		}
@@ -72,13 +72,13 @@ func (r *Replayer) Replay(job Job, step recovery.Replay, successor *bridge.Recip
 type replay struct {
 	*pipeline
 	unfinished bool
-	begun      begun                       // guarded by the gate
+	begun      begun                       // guarded by the barrier
 	end        event.Position              // of the binlog, which bounds what earlier runs have sent
 	chunks     int64                       // likewise the last ordinal of the snapshot chunks
 	passed     atomic.Pointer[func() bool] // reports that all stored messages are acknowledged
 	answered   chan struct{}               // closed once passed is final
-	arrived    atomic.Bool                 // the gate has stopped the reader at end
-	limit      int64                       // the ordinal at which the gate has closed, or -1
+	arrived    atomic.Bool                 // the barrier has stopped the reader at end
+	limit      int64                       // the ordinal at which the barrier has closed, or -1
 
 	patience     time.Duration
 	acknowledged int64
@@ -99,7 +99,7 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 	if err != nil {
 		return err
 	}
-	o.Owner, o.SourceEnd, o.Successor = w.Env.Owner, w.gate.End, successor
+	o.Owner, o.SourceEnd, o.Successor = w.Env.Owner, w.barrier.End, successor
 	o.SnapshotEnd = func() int64 { return w.chunks }
 	o.Drift, o.Mirror = w.Env.Drift, current.Mirror
 	o.FindRenames = w.Env.FindRenames
@@ -108,7 +108,7 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 	if err := recipe.Follow(&o); err != nil {
 		return err
 	}
-	o.Heartbeat = factory.Heartbeat(current, w.gate.Source, w.Env)
+	o.Heartbeat = factory.Heartbeat(current, w.barrier.Source, w.Env)
 	// Heartbeats have the current format, which may be Avro even if the rows are not.
 	if registry, err := factory.NewRegistry(current); err != nil {
 		return err
@@ -147,7 +147,7 @@ func (w *replay) askBroker(ctx context.Context) {
 	}
 }
 
-// complete closes the gate once everything that was sent has been read, then waits
+// complete closes the barrier once everything that was sent has been read, then waits
 // for the cursor to reach it.
 func (w *replay) complete(now progress) (bool, error) {
 	c, passed := now.cursor(), w.passed.Load()
@@ -160,7 +160,7 @@ func (w *replay) complete(now progress) (bool, error) {
 	status := w.bridge.Status()
 	restored := status.Epoch > 0 // until then, the bridge cannot record the end of the replay
 	if w.limit < 0 && (early || w.arrived.Load() || readAll) && restored && !status.Reconciling {
-		w.limit = w.gate.close(c.Last())
+		w.limit = w.barrier.close(c.Last())
 	}
 	switch err := cmp.Or(now.ring.Err, now.ring.Subscriptions[0].Err); {
 	case w.limit >= 0 && c.Ordinal >= w.limit:

@@ -7,7 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-func TestGateStopsAllReadersAtOneTransaction(t *testing.T) {
+func TestBarrierStopsAllReadersAtOneTransaction(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		var log []*event.Event
@@ -29,7 +29,7 @@ func TestGateStopsAllReadersAtOneTransaction(t *testing.T) {
 			last  int64
 			ended bool
 		}
-		g := &gate{limit: -1}
+		g := &barrier{limit: -1}
 		readers := make([]reader, 3)
 		step := func(r *reader) {
 			if r.ended || r.at == len(log) {

@@ -30,14 +30,14 @@ func (r *Replayer) Rewind(job Job, step recovery.Rewind) (err error) {
 	if w.pipeline, err = r.open(job, r.Config, shared, store); err != nil {
 		return err
 	}
-	w.gate.closesBefore, w.gate.hides = w.isAfterEnd, w.isUnpublished
+	w.barrier.closesBefore, w.barrier.hides = w.isAfterEnd, w.isUnpublished
 	if job.Config.File == nil && job.Config.AutoRepair != nil {
-		w.gate.beforePut = w.voidProofs
+		w.barrier.beforePut = w.voidProofs
 	} else if job.Config.File == nil {
 		r.Log.Warn("a rewind can undo repairs and bring back rows that cascades deleted", "destination", id.Destination, "sink", job.Config.Name,
 			"hint", "if the topics must equal their tables, compare them afterwards with: binlogmq verify")
 	}
-	publisher, err := factory.NewPublisher(r.Global, r.Config, job.Config, job.Guarded(w.server.Client(id)), w.gate.Source, job.Env)
+	publisher, err := factory.NewPublisher(r.Global, r.Config, job.Config, job.Guarded(w.server.Client(id)), w.barrier.Source, job.Env)
 	var stopped error
 	if err == nil {
 		w.sink, w.bridge = publisher.Sink, publisher.Bridge
@@ -58,8 +58,8 @@ type rewind struct {
 	source string         // the server that the rewind was planned for
 	end    event.Position // of the sink's own cursor
 
-	read    event.Position // last transaction end that passed the gate
-	arrived atomic.Bool    // the gate has let the reader reach end
+	read    event.Position // last transaction end that passed the barrier
+	arrived atomic.Bool    // the barrier has let the reader reach end
 
 	repeated sync.Map // has the connector.TableName of each table that it has read changes of
 }
@@ -83,7 +83,7 @@ func (w *rewind) voidProofs(ctx context.Context, events []*event.Event) error {
 // failedOver reports whether the rewind would continue on another server now. A reader at
 // the start of the binlog has no GTIDs with which to follow a failover by itself.
 func (w *rewind) failedOver(ctx context.Context) bool {
-	now, err := w.gate.End(ctx)
+	now, err := w.barrier.End(ctx)
 	return err == nil && now.ServerUUID != w.source && !w.end.GTIDs.IsEmpty()
 }
 
@@ -107,10 +107,10 @@ func (w *rewind) isUnpublished(t *event.Txn) bool {
 }
 
 func (w *rewind) complete(now progress) (bool, error) {
-	// On an idle source, no later transaction closes the gate.
+	// On an idle source, no later transaction closes the barrier.
 	if !w.arrived.Load() && !now.reached(&w.end) {
 		return false, nil
 	}
 	acknowledged := now.cursor().Ordinal
-	return acknowledged >= w.gate.close(acknowledged), nil
+	return acknowledged >= w.barrier.close(acknowledged), nil
 }

@@ -25,7 +25,7 @@ const (
 )
 
 // logins is the gate of this process.
-var logins = gate{pauses: map[scope]*pause{}, hosts: map[string]*host{}}
+var logins = loginGate{pauses: map[scope]*pause{}, hosts: map[string]*host{}}
 
 // PauseID stands for the pauses among the stops of a request to retry. No real stop has that ID.
 const PauseID = "login-pause"
@@ -79,8 +79,8 @@ type host struct {
 	slots   chan struct{}
 }
 
-// gate decides which logins may reach a server. It is safe for concurrent use.
-type gate struct {
+// loginGate decides which logins may reach a server. It is safe for concurrent use.
+type loginGate struct {
 	mu     sync.Mutex
 	pauses map[scope]*pause
 	hosts  map[string]*host
@@ -88,7 +88,7 @@ type gate struct {
 
 // account returns the failures of an account since its last login, and how many passwords they had.
 // The caller holds mu.
-func (g *gate) account(s scope) (failures, passwords int) {
+func (g *loginGate) account(s scope) (failures, passwords int) {
 	for other, p := range g.pauses {
 		if s.sameAccount(other) && p.failures > 0 {
 			failures += p.failures
@@ -100,7 +100,7 @@ func (g *gate) account(s scope) (failures, passwords int) {
 
 // blocking returns the pauses that match a login. Any password of an account with failures needs a probe,
 // because the server delays even the correct one. The caller holds mu.
-func (g *gate) blocking(s scope) map[scope]*pause {
+func (g *loginGate) blocking(s scope) map[scope]*pause {
 	failures, passwords := g.account(s)
 	if g.pauses[s] == nil && passwords >= mostPasswords {
 		s.password = ""
@@ -118,7 +118,7 @@ func (g *gate) blocking(s scope) map[scope]*pause {
 }
 
 // pass returns nil once a login may be tried. It waits only for a probe, which it starts with try if one is due.
-func (g *gate) pass(ctx context.Context, s scope, timeout time.Duration, try func(timeout time.Duration) error) error {
+func (g *loginGate) pass(ctx context.Context, s scope, timeout time.Duration, try func(timeout time.Duration) error) error {
 	for {
 		pending, err := g.decide(s, timeout, try)
 		if pending == nil {
@@ -139,7 +139,7 @@ func (g *gate) pass(ctx context.Context, s scope, timeout time.Duration, try fun
 }
 
 // decide returns the probe to wait for, and the error that applies without its answer. Both may be nil.
-func (g *gate) decide(s scope, timeout time.Duration, try func(time.Duration) error) (pending *probe, err error) {
+func (g *loginGate) decide(s scope, timeout time.Duration, try func(time.Duration) error) (pending *probe, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	pauses := g.blocking(s)
@@ -183,7 +183,7 @@ func (p *pause) report(s scope) error {
 }
 
 // finish records the result of a probe, and schedules the next one for the pauses that remain.
-func (g *gate) finish(ended *probe, s scope, pauses map[scope]*pause, err error) {
+func (g *loginGate) finish(ended *probe, s scope, pauses map[scope]*pause, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for key := range pauses {
@@ -220,7 +220,7 @@ func (p *pause) lengthen(s scope) {
 
 // record notes the result of a login that was no probe, and returns the error for its caller.
 // Such logins may fail together, so they start a pause but do not lengthen it.
-func (g *gate) record(s scope, err error) error {
+func (g *loginGate) record(s scope, err error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch g.learn(s, err) {
@@ -234,7 +234,7 @@ func (g *gate) record(s scope, err error) error {
 }
 
 // learn starts and ends pauses according to the result of any login. The caller holds mu.
-func (g *gate) learn(s scope, err error) outcome {
+func (g *loginGate) learn(s scope, err error) outcome {
 	maps.DeleteFunc(g.pauses, func(_ scope, p *pause) bool { return p.probe == nil && time.Since(p.until) > forgetAfter })
 	result := outcomeOf(err)
 	var working scope
@@ -261,7 +261,7 @@ func (g *gate) learn(s scope, err error) outcome {
 }
 
 // refuse keeps the first error of a pause, unless the server names another cause. The caller holds mu.
-func (g *gate) refuse(s scope, err error) *pause {
+func (g *loginGate) refuse(s scope, err error) *pause {
 	p := g.pauses[s]
 	if p == nil {
 		p = new(pause)
@@ -277,7 +277,7 @@ func (g *gate) refuse(s scope, err error) *pause {
 }
 
 // holds reports whether a login still waits for the attempt that was announced for next.
-func (g *gate) holds(s scope, next time.Time) bool {
+func (g *loginGate) holds(s scope, next time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range g.blocking(s) {
@@ -290,7 +290,7 @@ func (g *gate) holds(s scope, next time.Time) bool {
 
 // takeSlot waits until few enough handshakes are in flight, unless the endpoint's TLS is known to work.
 // Otherwise a hundred destinations that start with a wrong CA file would get the host blocked at once.
-func (g *gate) takeSlot(ctx context.Context, s scope) (release func(), err error) {
+func (g *loginGate) takeSlot(ctx context.Context, s scope) (release func(), err error) {
 	g.mu.Lock()
 	h := g.hosts[s.address]
 	if h == nil {

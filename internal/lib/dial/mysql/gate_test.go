@@ -34,7 +34,7 @@ var (
 
 // model is a gate in front of a server whose answer the test sets.
 type model struct {
-	gate
+	loginGate
 	answer   error
 	delay    time.Duration // as connection_control adds it
 	attempts atomic.Int64

@@ -14,7 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// Topics answers a session's questions about topics. A replay must get the same
+// Topics answers an encoding's questions about topics. A replay must get the same
 // answers (I5), so a publisher saves each one before it sends the messages that
 // depend on it. The methods may be called concurrently, and may wait for a
 // broker until ctx ends.
@@ -46,7 +46,7 @@ type Topics interface {
 	// which gets the earlier ones, returns an error.
 	AddOutboxTopic(rule, topic string, check func(used []string) error) error
 	// Withhold records newer settings before the first row that they leave out. A
-	// session's later calls only raise Until.
+	// encoding's later calls only raise Until.
 	Withhold(w Withheld, first bool)
 }
 
@@ -63,7 +63,7 @@ const (
 	TruncateRow  = -1
 )
 
-// Start is the saved state from which a session continues.
+// Start is the saved state from which an encoding continues.
 type Start struct {
 	Epoch       int64
 	Offset      int64              // sequence = ordinal + Offset
@@ -86,9 +86,9 @@ type Start struct {
 	Merges Merges // may be nil; needs Omissions
 }
 
-// Session encodes consecutive events, starting at a cursor. The properties of a
+// Encoding encodes consecutive events, starting at a cursor. The properties of a
 // topic stay fixed once it has looked them up.
-type Session struct {
+type Encoding struct {
 	encoder *Encoder
 	planner *planner
 	offset  int64
@@ -109,9 +109,9 @@ type Session struct {
 	query       *rowQuery           // the last one that Plan has seen in this transaction
 }
 
-// NewSession starts a session. In a replay it may ask the broker for message counts.
-func (e *Encoder) NewSession(ctx context.Context, topics Topics, start Start) (_ *Session, err error) {
-	s := e.newSession(topics, start)
+// NewEncoding starts an encoding. In a replay it may ask the broker for message counts.
+func (e *Encoder) NewEncoding(ctx context.Context, topics Topics, start Start) (_ *Encoding, err error) {
+	s := e.newEncoding(topics, start)
 	if s.withholding, err = newWithholding(ctx, &e.o, start.Withheld); err != nil {
 		return nil, err
 	}
@@ -122,8 +122,8 @@ func (e *Encoder) NewSession(ctx context.Context, topics Topics, start Start) (_
 	return s, nil
 }
 
-func (e *Encoder) newSession(topics Topics, start Start) *Session {
-	s := &Session{encoder: e, offset: start.Offset, epoch: strconv.AppendInt(nil, start.Epoch, 10), rejected: start.Rejected}
+func (e *Encoder) newEncoding(topics Topics, start Start) *Encoding {
+	s := &Encoding{encoder: e, offset: start.Offset, epoch: strconv.AppendInt(nil, start.Epoch, 10), rejected: start.Rejected}
 	s.origins, s.earlier = start.Origins, start.EarlierBefore
 	s.omissions, s.omitAbove = start.Omissions, start.OmitAbove
 	for _, r := range s.rejected {
@@ -140,23 +140,23 @@ func (e *Encoder) newSession(topics Topics, start Start) *Session {
 }
 
 // EndEarlierFormat lowers Start.EarlierBefore and Start.Safeguards.From. Only the caller of Plan may call it.
-func (s *Session) EndEarlierFormat(ordinal int64) {
+func (s *Encoding) EndEarlierFormat(ordinal int64) {
 	s.earlier = min(s.earlier, ordinal)
 	s.guards.From = min(s.guards.From, ordinal)
 }
 
 // Serial reports whether one writer must encode all parts in order, because
 // messages depend on earlier ones.
-func (s *Session) Serial() bool {
+func (s *Encoding) Serial() bool {
 	return s.withholding != nil || s.counter != nil || s.WriterAddsTopics()
 }
 
 // WriterAddsTopics reports whether writers call [Topics] too, not only Plan.
-func (s *Session) WriterAddsTopics() bool { return len(s.encoder.o.Rules.Outbox) > 0 }
+func (s *Encoding) WriterAddsTopics() bool { return len(s.encoder.o.Rules.Outbox) > 0 }
 
-// OpenTransaction returns the counts of the transaction in which the session's
+// OpenTransaction returns the counts of the transaction in which the encoding's
 // writer is, or nil. The writer must not be running.
-func (s *Session) OpenTransaction() *TransactionCounts { return s.counter.open() }
+func (s *Encoding) OpenTransaction() *TransactionCounts { return s.counter.open() }
 
 // Part is a planned event.
 type Part struct {
@@ -172,7 +172,7 @@ type Part struct {
 
 // Plan prepares an event and reports whether a writer needs it. last is the
 // highest ordinal of its batch. One goroutine calls Plan, in binlog order.
-func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Part, needed bool, err error) {
+func (s *Encoding) Plan(ctx context.Context, e *event.Event, last int64) (part Part, needed bool, err error) {
 	p := s.planner
 	part.Event = e
 	if s.earlier > 0 || s.guards.From > 0 {

@@ -14,18 +14,18 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// session is what lasts as long as a Verifier. Each part has one job, and uses only those before it.
-type session struct {
+// environment is what lasts as long as a Verifier. Each part has one job, and uses only those before it.
+type environment struct {
 	*services
 	*sinkCursor
 	*shaper
 	*catalog
 }
 
-func newSession(s *services) *session {
+func newEnvironment(s *services) *environment {
 	cursor := &sinkCursor{services: s}
 	shaper := &shaper{sinkCursor: cursor}
-	return &session{s, cursor, shaper, &catalog{shaper: shaper}}
+	return &environment{s, cursor, shaper, &catalog{shaper: shaper}}
 }
 
 // services has the settings of a sink, and the connections to its source, broker and state.

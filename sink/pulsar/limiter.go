@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// gate bounds the messages and bytes that are accepted and not done (I9).
-type gate struct {
+// inFlightLimiter bounds the messages and bytes that are accepted and not done (I9).
+type inFlightLimiter struct {
 	maxMsgs, maxBytes int64
 
 	mu          sync.Mutex
@@ -16,7 +16,7 @@ type gate struct {
 }
 
 // enter waits until a message of n bytes fits, or ctx or the session ends.
-func (g *gate) enter(ctx context.Context, ended <-chan struct{}, n int64) error {
+func (g *inFlightLimiter) enter(ctx context.Context, ended <-chan struct{}, n int64) error {
 	g.mu.Lock()
 	for g.msgs > 0 && (g.msgs >= g.maxMsgs || g.bytes+n > g.maxBytes) {
 		if g.room == nil {
@@ -40,7 +40,7 @@ func (g *gate) enter(ctx context.Context, ended <-chan struct{}, n int64) error 
 }
 
 // leave gives back what a message took.
-func (g *gate) leave(n int64) {
+func (g *inFlightLimiter) leave(n int64) {
 	g.mu.Lock()
 	g.msgs--
 	g.bytes -= n
@@ -57,7 +57,7 @@ func (g *gate) leave(n int64) {
 }
 
 // wait returns when nothing is held, or ctx ends.
-func (g *gate) wait(ctx context.Context) error {
+func (g *inFlightLimiter) wait(ctx context.Context) error {
 	for {
 		g.mu.Lock()
 		if g.msgs == 0 {
@@ -77,7 +77,7 @@ func (g *gate) wait(ctx context.Context) error {
 	}
 }
 
-func (g *gate) held() (msgs, bytes int64) {
+func (g *inFlightLimiter) held() (msgs, bytes int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.msgs, g.bytes

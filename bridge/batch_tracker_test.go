@@ -13,9 +13,9 @@ import (
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
-// TestLedgerScripts runs scripts of steps and compares the transcripts (I1).
-func TestLedgerScripts(t *testing.T) {
-	scripts, err := filepath.Glob("testdata/ledger/*.script")
+// TestBatchTrackerScripts runs scripts of steps and compares the transcripts (I1).
+func TestBatchTrackerScripts(t *testing.T) {
+	scripts, err := filepath.Glob("testdata/batch_tracker/*.script")
 	if err != nil || len(scripts) == 0 {
 		t.Fatal("no scripts", err)
 	}
@@ -44,7 +44,7 @@ func TestLedgerScripts(t *testing.T) {
 }
 
 func transcript(t *testing.T, script string) string {
-	var l ledger
+	var l batchTracker
 	var out strings.Builder
 	for line := range strings.Lines(script) {
 		line = strings.TrimSpace(line)
@@ -74,10 +74,10 @@ func transcript(t *testing.T, script string) string {
 			t.Fatalf("unknown step %q", line)
 		}
 		if err != nil {
-			if !errors.Is(err, errLedger) {
+			if !errors.Is(err, errTracker) {
 				t.Fatalf("%q: error of another kind: %v", line, err)
 			}
-			note = strings.TrimPrefix(err.Error(), errLedger.Error()+": ")
+			note = strings.TrimPrefix(err.Error(), errTracker.Error()+": ")
 		}
 		ready := "-"
 		if batch, last, ok := l.ready(); ok {
@@ -117,7 +117,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 			if len(model) > 0 && len(model[0].open) == 0 && !model[0].failed {
 				want, ok = model[0].id, true
 			}
-			got, _, gotOK := s.ledger.ready()
+			got, _, gotOK := s.tracker.ready()
 			if got != want || gotOK != ok {
 				t.Fatalf("seed %d: ready = %d, %t; want %d, %t", seed, got, gotOK, want, ok)
 			}
@@ -126,18 +126,18 @@ func TestRandomCompletionsI1(t *testing.T) {
 			switch r := rng.IntN(10); {
 			case id <= 30 && (r < 2 || len(live) == 0):
 				mb := &modelBatch{id: id, open: map[[2]int]bool{}}
-				ticket := s.ledger.begin(id, 1, id)
+				ticket := s.tracker.begin(id, 1, id)
 				id++
 				n := 0
 				for range rng.IntN(3) {
-					c := s.chunk(ticket)
+					c := s.task(ticket)
 					for range 1 + rng.IntN(3) {
 						sl := takeSlab(true)
 						k := 1 + rng.IntN(4)
 						for i := range k {
 							sl.Messages = append(sl.Messages, sink.Message{Sequence: int64(i), Owner: sl})
 						}
-						sl.chunk = c
+						sl.task = c
 						sl.left.Store(int64(k))
 						c.left.Add(1)
 						s.outstanding.Add(1)
@@ -150,7 +150,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 					}
 					c.drop()
 				}
-				if err := s.ledger.seal(ticket); err != nil {
+				if err := s.tracker.seal(ticket); err != nil {
 					t.Fatal(err)
 				}
 				model = append(model, mb)
@@ -173,7 +173,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 					t.Fatalf("seed %d: batch %d acknowledged after %d", seed, model[0].id, acked)
 				}
 				acked = model[0].id
-				if err := s.ledger.acked(acked); err != nil {
+				if err := s.tracker.acked(acked); err != nil {
 					t.Fatal(err)
 				}
 				model = model[1:]
@@ -199,9 +199,9 @@ func TestSecondCompletionPanics(t *testing.T) {
 	}
 	b := testBridge(t, nil)
 	s := newSession(b)
-	c := s.chunk(s.ledger.begin(1, 1, 1))
+	c := s.task(s.tracker.begin(1, 1, 1))
 	sl := takeSlab(true) // it ends in a pool, where other tests find it
-	sl.chunk = c
+	sl.task = c
 	sl.Messages = make([]sink.Message, 2)
 	for i := range sl.Messages {
 		sl.Messages[i].Owner = sl
@@ -211,9 +211,9 @@ func TestSecondCompletionPanics(t *testing.T) {
 	s.outstanding.Add(1)
 	sl.Messages[0].Done(nil)
 	panics("message", func() { sl.Messages[0].Done(nil) })
-	other := &slab{chunk: c}
+	other := &slab{task: c}
 	panics("slab", func() { other.drop(1) })
 	c.drop()
 	sl.Messages[1].Done(nil)
-	panics("chunk", func() { s.chunkDone(0, true) })
+	panics("chunk", func() { s.taskDone(0, true) })
 }

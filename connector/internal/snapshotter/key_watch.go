@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	maxWindowBytes = 8 << 20 // for the changed keys of one chunk
+	maxWatchBytes  = 8 << 20 // for the changed keys of one chunk
 	keyOverhead    = 64      // bytes per map entry
 	maxRecentBytes = 8 << 20
 )
 
-// window records the keys that the stream changes while a chunk is read.
+// keyWatch records the keys that the stream changes while a chunk is read.
 //
 // A snapshot row must match the row's state at the chunk's position (I4: changes
 // of a key arrive in order). Changed rows may be older or newer than that, so they
 // are dropped; the stream has delivered them. All other rows are constant
-// throughout the window. See updates for an exception.
-type window struct {
+// throughout the key watch. See updates for an exception.
+type keyWatch struct {
 	// The worker may use these fields.
 	low        tableread.Watermark
 	definition *tableread.Definition // valid at low, or nil
@@ -44,9 +44,9 @@ type window struct {
 	scanner  keyScanner
 }
 
-func (w *window) close() { w.closed.Store(true) }
+func (w *keyWatch) close() { w.closed.Store(true) }
 
-func (w *window) observe(e *event.Event) {
+func (w *keyWatch) observe(e *event.Event) {
 	switch {
 	case w.invalid != "" || w.closed.Load():
 	case e.Kind == event.DDL:
@@ -67,7 +67,7 @@ func (w *window) observe(e *event.Event) {
 	}
 }
 
-func (w *window) observeRows(e *event.Event) {
+func (w *keyWatch) observeRows(e *event.Event) {
 	if w.logged != nil && w.logged != e.Table && !snapshot.SameKey(w.logged, e.Table) {
 		w.invalid = "the table's key changed"
 		return
@@ -93,7 +93,7 @@ func (w *window) observeRows(e *event.Event) {
 	}
 }
 
-func (w *window) record(image []event.Value, partial bool) {
+func (w *keyWatch) record(image []event.Value, partial bool) {
 	id, ok := w.scanner.identity(w.logged, image)
 	if !ok {
 		w.invalid = "a row change lacks key columns"
@@ -106,13 +106,13 @@ func (w *window) record(image []event.Value, partial bool) {
 		w.bytes += len(id) + keyOverhead
 	}
 	w.changed[string(id)] = partial
-	if w.bytes > maxWindowBytes && w.relevant == nil && !w.narrow() {
+	if w.bytes > maxWatchBytes && w.relevant == nil && !w.narrow() {
 		w.invalid = "too many rows changed during the read"
 	}
 }
 
 // recordUpdate reports whether it has dealt with an update, which it does unless the row is dropped anyway.
-func (w *window) recordUpdate(row *event.Row) bool {
+func (w *keyWatch) recordUpdate(row *event.Row) bool {
 	id, ok := w.scanner.identity(w.logged, row.Before)
 	if partial, dropped := w.changed[string(id)]; !ok || dropped {
 		return ok && partial // a skipped update does not complete the row
@@ -130,7 +130,7 @@ func (w *window) recordUpdate(row *event.Row) bool {
 }
 
 // narrow limits tracking to the chunk's own keys, if they are known yet.
-func (w *window) narrow() bool {
+func (w *keyWatch) narrow() bool {
 	if w.chunk == nil || w.chunk.Definition == nil {
 		return false
 	}
@@ -142,7 +142,7 @@ func (w *window) narrow() bool {
 }
 
 // unchangedRows returns the chunk without the rows that the stream has delivered.
-func (w *window) unchangedRows() (*tableread.Chunk, error) {
+func (w *keyWatch) unchangedRows() (*tableread.Chunk, error) {
 	if w.logged == nil || len(w.chunk.Ends) == 0 {
 		return w.chunk, nil
 	}
@@ -166,7 +166,7 @@ func (w *window) unchangedRows() (*tableread.Chunk, error) {
 	return w.updates.apply(kept)
 }
 
-// recentEvents holds the changes of the last tableread.DefaultSettle. A window
+// recentEvents holds the changes of the last tableread.DefaultSettle. A key watch
 // that starts with them need not wait for their commits.
 type recentEvents struct {
 	since  time.Time // all later events are present
@@ -193,8 +193,8 @@ func (r *recentEvents) trim() {
 	}
 }
 
-// backdate extends a new window into the past.
-func (r *recentEvents) backdate(w *window) {
+// backdate extends a new key watch into the past.
+func (r *recentEvents) backdate(w *keyWatch) {
 	r.trim()
 	for _, e := range r.events {
 		w.observe(e.Event)

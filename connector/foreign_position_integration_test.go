@@ -42,7 +42,7 @@ func TestLocate(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			marks := marksOf(t, c, from, end)
+			positions := foreignPositionsOf(t, c, from, end)
 			start, commits := uint64(0), 0
 			for _, row := range s.Query(fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d", from.File, from.Offset)) {
 				at, _ := strconv.ParseUint(row[1], 10, 64)
@@ -50,7 +50,7 @@ func TestLocate(t *testing.T) {
 				if at >= end.Offset {
 					break
 				}
-				m, ok := marks[at]
+				m, ok := positions[at]
 				if !ok {
 					t.Fatalf("no event at %d", at)
 				}
@@ -75,7 +75,7 @@ func TestLocate(t *testing.T) {
 				if row[2] != "Xid" {
 					continue
 				}
-				for what, other := range map[string]Mark{
+				for what, other := range map[string]ForeignPosition{
 					"another time":   {File: m.File, Offset: m.Offset, Time: m.Time - 1, ServerID: m.ServerID},
 					"another server": {File: m.File, Offset: m.Offset, Time: m.Time, ServerID: m.ServerID + 1},
 					"no event's":     {File: m.File, Offset: m.Offset + 1, Time: m.Time, ServerID: m.ServerID},
@@ -89,7 +89,7 @@ func TestLocate(t *testing.T) {
 			if commits < 3 {
 				t.Errorf("%d commits", commits)
 			}
-			for what, m := range map[string]Mark{
+			for what, m := range map[string]ForeignPosition{
 				"another file":         {File: "nothing.000001", Offset: 4, Time: 1, ServerID: 1},
 				"after the end":        {File: end.File, Offset: end.Offset + 1<<32, Time: 1, ServerID: 1},
 				"before the beginning": {File: end.File, Offset: 0, Time: 1, ServerID: 1},
@@ -109,15 +109,15 @@ func resolved(t *testing.T, s *testenv.Server, db, at string) event.Position {
 	return start(t, newConnector(t, s, at, db+".*")).Position
 }
 
-// marksOf reads the events between two offsets in one file.
-func marksOf(t *testing.T, c *Connector, from, to event.Position) map[uint64]Mark {
+// foreignPositionsOf reads the events between two offsets in one file.
+func foreignPositionsOf(t *testing.T, c *Connector, from, to event.Position) map[uint64]ForeignPosition {
 	t.Helper()
 	s, sv, err := c.servers.Connect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	marks := map[uint64]Mark{}
+	positions := map[uint64]ForeignPosition{}
 	for step, err := range c.dumps.Events(t.Context(), dump.Scan{Address: s.Address, Server: sv, From: event.Position{File: from.File, Offset: 4}}) {
 		if err != nil {
 			t.Fatal(err)
@@ -126,8 +126,8 @@ func marksOf(t *testing.T, c *Connector, from, to event.Position) map[uint64]Mar
 			break
 		}
 		if step.Start >= from.Offset {
-			marks[step.Start] = Mark{File: from.File, Offset: step.Start, Time: step.Raw.Time, ServerID: step.Raw.ServerID}
+			positions[step.Start] = ForeignPosition{File: from.File, Offset: step.Start, Time: step.Raw.Time, ServerID: step.Raw.ServerID}
 		}
 	}
-	return marks
+	return positions
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// Mark identifies a binlog event that another program, such as Canal, recorded
+// ForeignPosition identifies a binlog event that another program, such as Canal, recorded
 // as its position.
-type Mark struct {
+type ForeignPosition struct {
 	File     string
 	Offset   uint64 // where it starts
 	Time     uint32 // of its header, seconds since 1970 UTC
@@ -21,7 +21,7 @@ type Mark struct {
 }
 
 // Locate returns the end of m if it is a commit, and otherwise the start of its transaction.
-func (r *Resolver) Locate(ctx context.Context, m Mark) (pos event.Position, err error) {
+func (r *Resolver) Locate(ctx context.Context, m ForeignPosition) (pos event.Position, err error) {
 	files, err := r.s.Binlogs(ctx)
 	if err != nil {
 		return pos, err

@@ -9,20 +9,20 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// gate is a source whose readers can all be stopped at the same transaction
+// barrier is a source whose readers can all be stopped at the same transaction
 // end.
-type gate struct {
+type barrier struct {
 	factory.Source
 
-	// admits, if set, waits until some of the events may approach the gate, and returns how many.
+	// admits, if set, waits until some of the events may approach the barrier, and returns how many.
 	admits func(context.Context, []*event.Event) (int, error)
-	// closesBefore, if set, sees each event while the gate is open. It may close
-	// the gate before a Begin.
+	// closesBefore, if set, sees each event while the barrier is open. It may close
+	// the barrier before a Begin.
 	closesBefore func(*event.Event) bool
 	// hides, if set, selects transactions whose changes keep their ordinals but are
 	// not published.
 	hides func(*event.Txn) bool
-	// beforePut, if set, sees the events that have passed the gate.
+	// beforePut, if set, sees the events that have passed the barrier.
 	beforePut func(context.Context, []*event.Event) error
 
 	mu    sync.Mutex
@@ -31,17 +31,17 @@ type gate struct {
 }
 
 // Read implements server.Source.
-func (g *gate) Read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
+func (g *barrier) Read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
 	return g.Source.Read(ctx, from, g.until(from, put))
 }
 
 // ReadBeside implements server.Source.
-func (g *gate) ReadBeside(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
+func (g *barrier) ReadBeside(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
 	return g.Source.ReadBeside(ctx, from, g.until(from, put))
 }
 
 // until wraps put so that it blocks at the limit.
-func (g *gate) until(from event.Cursor, put func(context.Context, []*event.Event) error) func(context.Context, []*event.Event) error {
+func (g *barrier) until(from event.Cursor, put func(context.Context, []*event.Event) error) func(context.Context, []*event.Event) error {
 	end, ended := from.Ordinal, false
 	return func(ctx context.Context, events []*event.Event) error {
 		for !ended && len(events) > 0 {
@@ -64,14 +64,14 @@ func (g *gate) until(from event.Cursor, put func(context.Context, []*event.Event
 	}
 }
 
-func (g *gate) admit(ctx context.Context, events []*event.Event) (int, error) {
+func (g *barrier) admit(ctx context.Context, events []*event.Event) (int, error) {
 	if g.admits == nil {
 		return len(events), nil
 	}
 	return g.admits(ctx, events)
 }
 
-func (g *gate) deliver(ctx context.Context, events []*event.Event, put func(context.Context, []*event.Event) error) error {
+func (g *barrier) deliver(ctx context.Context, events []*event.Event, put func(context.Context, []*event.Event) error) error {
 	if len(events) == 0 {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (g *gate) deliver(ctx context.Context, events []*event.Event, put func(cont
 
 // pass returns the events before the limit. end is the reader's last
 // transaction end.
-func (g *gate) pass(events []*event.Event, end *int64) (open []*event.Event, ended bool) {
+func (g *barrier) pass(events []*event.Event, end *int64) (open []*event.Event, ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i, e := range events {
@@ -111,7 +111,7 @@ func (g *gate) pass(events []*event.Event, end *int64) (open []*event.Event, end
 }
 
 // hide replaces the changes of hidden transactions by rows without a table.
-func (g *gate) hide(events []*event.Event) []*event.Event {
+func (g *barrier) hide(events []*event.Event) []*event.Event {
 	hidden := func(e *event.Event) bool { return (e.Kind == event.Rows || e.Kind == event.DDL) && g.hides(e.Txn) }
 	if g.hides == nil || !slices.ContainsFunc(events, hidden) {
 		return events
@@ -129,7 +129,7 @@ func (g *gate) hide(events []*event.Event) []*event.Event {
 
 // close sets the limit, once, to the highest delivered ordinal or least,
 // whichever is greater.
-func (g *gate) close(least int64) (limit int64) {
+func (g *barrier) close(least int64) (limit int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.limit < 0 {

@@ -7,14 +7,14 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/encode"
 )
 
-// ledger tracks completed chunks to determine which batches can be
+// batchTracker tracks completed tasks to determine which batches can be
 // acknowledged. It is a pure state machine without I/O, clock or lock. Its
 // owner serializes calls.
 //
-// Batches are opened in delivery order. All chunks of a batch are added before
-// it is sealed, and each completes exactly once. A failed chunk fails its
+// Batches are opened in delivery order. All tasks of a batch are added before
+// it is sealed, and each completes exactly once. A failed task fails its
 // batch. Neither that batch nor any later one becomes ready.
-type ledger struct {
+type batchTracker struct {
 	open  []entry // a queue: open[head:] are the batches not yet acknowledged, oldest first
 	head  int
 	base  int64 // ticket of open[head]
@@ -27,20 +27,20 @@ type entry struct {
 	weight int64 // bytes that its events occupy
 	mark   int64 // sink mark after the last message; 0 if there is none or the sink is stateless
 	last   int64 // highest ordinal in the batch; 0 if none
-	left   int   // chunks added and not done
-	sealed bool  // no chunk follows
+	left   int   // tasks added and not done
+	sealed bool  // no task follows
 	failed bool
 
 	counts  *encode.TransactionCounts // of the transaction that is open after the batch
-	counted bool                      // counts is set; a batch without chunks changes none
+	counted bool                      // counts is set; a batch without tasks changes none
 }
 
-// errLedger indicates a bug: a layer reported a completion twice, or for
+// errTracker indicates a bug: a layer reported a completion twice, or for
 // unknown work.
-var errLedger = errors.New("bridge: ledger out of step (a bug)")
+var errTracker = errors.New("bridge: ledger out of step (a bug)")
 
 // begin opens a batch and returns its ticket: tickets count up by one.
-func (l *ledger) begin(batch, weight, last int64) int64 {
+func (l *batchTracker) begin(batch, weight, last int64) int64 {
 	if l.head > 64 && l.head*2 > len(l.open) {
 		n := copy(l.open, l.open[l.head:])
 		l.open = l.open[:n]
@@ -51,48 +51,48 @@ func (l *ledger) begin(batch, weight, last int64) int64 {
 	return l.base + int64(len(l.open)-l.head) - 1
 }
 
-func (l *ledger) at(ticket int64) (*entry, error) {
+func (l *batchTracker) at(ticket int64) (*entry, error) {
 	i := ticket - l.base
 	if i < 0 || i >= int64(len(l.open)-l.head) {
-		return nil, fmt.Errorf("%w: no open batch has ticket %d", errLedger, ticket)
+		return nil, fmt.Errorf("%w: no open batch has ticket %d", errTracker, ticket)
 	}
 	return &l.open[l.head+int(i)], nil
 }
 
-// add adds one chunk to the batch.
-func (l *ledger) add(ticket int64) error {
+// add adds one task to the batch.
+func (l *batchTracker) add(ticket int64) error {
 	e, err := l.at(ticket)
 	if err != nil {
 		return err
 	}
 	if e.sealed {
-		return fmt.Errorf("%w: chunk added to sealed batch %d", errLedger, e.batch)
+		return fmt.Errorf("%w: chunk added to sealed batch %d", errTracker, e.batch)
 	}
 	e.left++
 	return nil
 }
 
-// seal records that all chunks of the batch have been added.
-func (l *ledger) seal(ticket int64) error {
+// seal records that all tasks of the batch have been added.
+func (l *batchTracker) seal(ticket int64) error {
 	e, err := l.at(ticket)
 	if err != nil {
 		return err
 	}
 	if e.sealed {
-		return fmt.Errorf("%w: batch %d sealed twice", errLedger, e.batch)
+		return fmt.Errorf("%w: batch %d sealed twice", errTracker, e.batch)
 	}
 	e.sealed = true
 	return nil
 }
 
-// done records that one chunk of the batch was fully confirmed or failed.
-func (l *ledger) done(ticket int64, ok bool) error {
+// done records that one task of the batch was fully confirmed or failed.
+func (l *batchTracker) done(ticket int64, ok bool) error {
 	e, err := l.at(ticket)
 	if err != nil {
 		return err
 	}
 	if e.left == 0 {
-		return fmt.Errorf("%w: more chunks of batch %d done than it has", errLedger, e.batch)
+		return fmt.Errorf("%w: more chunks of batch %d done than it has", errTracker, e.batch)
 	}
 	e.left--
 	if !ok {
@@ -102,20 +102,20 @@ func (l *ledger) done(ticket int64, ok bool) error {
 }
 
 // mark records the sink's mark after the batch's published messages.
-func (l *ledger) mark(ticket, mark int64) error {
+func (l *batchTracker) mark(ticket, mark int64) error {
 	e, err := l.at(ticket)
 	if err != nil {
 		return err
 	}
 	if e.left == 0 || mark < e.mark {
-		return fmt.Errorf("%w: batch %d marked after its end, or backward", errLedger, e.batch)
+		return fmt.Errorf("%w: batch %d marked after its end, or backward", errTracker, e.batch)
 	}
 	e.mark = mark
 	return nil
 }
 
 // count records the open transaction after the batch's published messages.
-func (l *ledger) count(ticket int64, counts *encode.TransactionCounts) error {
+func (l *batchTracker) count(ticket int64, counts *encode.TransactionCounts) error {
 	e, err := l.at(ticket)
 	if err == nil {
 		e.counts, e.counted = counts, true
@@ -124,7 +124,7 @@ func (l *ledger) count(ticket int64, counts *encode.TransactionCounts) error {
 }
 
 // frontCounts returns the open transaction after the oldest batch, given that before it.
-func (l *ledger) frontCounts(before *encode.TransactionCounts) *encode.TransactionCounts {
+func (l *batchTracker) frontCounts(before *encode.TransactionCounts) *encode.TransactionCounts {
 	if e := &l.open[l.head]; e.counted {
 		return e.counts
 	}
@@ -132,11 +132,11 @@ func (l *ledger) frontCounts(before *encode.TransactionCounts) *encode.Transacti
 }
 
 // front returns the mark of the oldest batch.
-func (l *ledger) front() int64 { return l.open[l.head].mark }
+func (l *batchTracker) front() int64 { return l.open[l.head].mark }
 
 // ready returns the oldest batch if it is complete: the only one that may be
 // acknowledged now.
-func (l *ledger) ready() (batch, last int64, ok bool) {
+func (l *batchTracker) ready() (batch, last int64, ok bool) {
 	if l.head == len(l.open) {
 		return 0, 0, false
 	}
@@ -149,10 +149,10 @@ func (l *ledger) ready() (batch, last int64, ok bool) {
 }
 
 // acked takes the oldest batch out, after the server has accepted its acknowledgement.
-func (l *ledger) acked(batch int64) error {
+func (l *batchTracker) acked(batch int64) error {
 	b, _, ok := l.ready()
 	if !ok || b != batch {
-		return fmt.Errorf("%w: batch %d acknowledged out of turn", errLedger, batch)
+		return fmt.Errorf("%w: batch %d acknowledged out of turn", errTracker, batch)
 	}
 	l.bytes -= l.open[l.head].weight
 	l.open[l.head] = entry{}
@@ -164,9 +164,9 @@ func (l *ledger) acked(batch int64) error {
 	return nil
 }
 
-// sealed returns the number of unacknowledged batches, or -1 if more chunks may
+// sealed returns the number of unacknowledged batches, or -1 if more tasks may
 // still be added to them.
-func (l *ledger) sealed() int {
+func (l *batchTracker) sealed() int {
 	if n := len(l.open); n > l.head && !l.open[n-1].sealed {
 		return -1
 	}
@@ -174,4 +174,4 @@ func (l *ledger) sealed() int {
 }
 
 // pending returns the number of batches that are not acknowledged.
-func (l *ledger) pending() int { return len(l.open) - l.head }
+func (l *batchTracker) pending() int { return len(l.open) - l.head }

@@ -13,22 +13,22 @@ import (
 	"github.com/binlogmq/binlogmq/server"
 )
 
-// feedBatch is small, so that few changes repeat if a slow consumer crashes.
-var feedBatch = server.Size{Rows: 256, Events: 1024}
+// fetchSize is small, so that few changes repeat if a slow consumer crashes.
+var fetchSize = server.Size{Rows: 256, Events: 1024}
 
-// feed keeps a consumer subscribed to one destination.
-type feed struct {
+// fetcher keeps a consumer subscribed to one destination.
+type fetcher struct {
 	consumer   *consumer
 	supervisor *supervisor
 	client     *server.Client
 }
 
-func newFeed(c *consumer, s *supervisor) *feed {
-	return &feed{c, s, c.engine.server.Client(server.Identity{Destination: s.name, Client: c.name})}
+func newFetcher(c *consumer, s *supervisor) *fetcher {
+	return &fetcher{c, s, c.engine.server.Client(server.Identity{Destination: s.name, Client: c.name})}
 }
 
 // run returns nil when ctx ends. If only its destination has ended, it waits for the engine.
-func (f *feed) run(ctx context.Context) error {
+func (f *fetcher) run(ctx context.Context) error {
 	if err := f.client.Identity().Validate(); err != nil {
 		return err
 	}
@@ -63,13 +63,13 @@ func (f *feed) run(ctx context.Context) error {
 }
 
 // follow subscribes to one pipeline, and delivers batches until one is not handled completely.
-func (f *feed) follow(ctx context.Context, p *pipeline) error {
+func (f *fetcher) follow(ctx context.Context, p *pipeline) error {
 	defer f.disconnect(ctx)
 	if err := f.subscribe(ctx, p); err != nil {
 		return err
 	}
 	for {
-		batch, err := f.client.GetWithoutAck(ctx, feedBatch, server.WaitAny)
+		batch, err := f.client.GetWithoutAck(ctx, fetchSize, server.WaitAny)
 		if isSourceFailure(err) {
 			return p.showStop("", err, resultPatience)
 		}
@@ -95,7 +95,7 @@ func (f *feed) follow(ctx context.Context, p *pipeline) error {
 }
 
 // disconnect saves the cursor, and keeps the ring from waiting for the consumer.
-func (f *feed) disconnect(ctx context.Context) {
+func (f *fetcher) disconnect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
 	defer cancel()
 	_ = f.client.Disconnect(ctx) // the server retries a failed save, and Run reports it
@@ -103,7 +103,7 @@ func (f *feed) disconnect(ctx context.Context) {
 
 // subscribe also implements start: snapshot for a consumer that is not the destination's
 // first subscription, and so has missed its initial snapshot.
-func (f *feed) subscribe(ctx context.Context, p *pipeline) error {
+func (f *fetcher) subscribe(ctx context.Context, p *pipeline) error {
 	connect := func() error { return f.client.Subscribe(ctx, "", p.SubscribeOptions()...) }
 	if p.Config.Start != config.StartSnapshot {
 		return connect()

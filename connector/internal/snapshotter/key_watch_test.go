@@ -46,9 +46,9 @@ func rowEvent(tab *event.Table, op event.Op, im event.Images, images ...[]byte) 
 	return &event.Event{Kind: event.Rows, Op: op, Rows: uint32(n), Table: tab, Images: im, Raw: raw, Txn: &event.Txn{}}
 }
 
-// TestWindow: of the rows of a chunk those are dropped that the stream touched while it was read, and all must be read again where that
+// TestKeyWatch: of the rows of a chunk those are dropped that the stream touched while it was read, and all must be read again where that
 // is not known (I4).
-func TestWindow(t *testing.T) {
+func TestKeyWatch(t *testing.T) {
 	keyed, keyless := stock(t, 0), stock(t)
 	all, id, num := []byte{3}, []byte{1}, []byte{2}
 	statement := func(c ...event.Change) *event.Event {
@@ -100,7 +100,7 @@ func TestWindow(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			w := stockWindow(chunkOf(keyed, 1, 2, 3))
+			w := stockWatch(chunkOf(keyed, 1, 2, 3))
 			w.caseless = test.caseless
 			for _, e := range test.events {
 				w.observe(e)
@@ -122,16 +122,16 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-func stockWindow(chunk *tableread.Chunk) *window {
-	return &window{table: shop("stock"), changed: map[string]bool{}, chunk: chunk}
+func stockWatch(chunk *tableread.Chunk) *keyWatch {
+	return &keyWatch{table: shop("stock"), changed: map[string]bool{}, chunk: chunk}
 }
 
 // I9: tracked keys and event sizes are bounded.
-func TestWindowBounds(t *testing.T) {
+func TestKeyWatchBounds(t *testing.T) {
 	testenv.FullOnlyWithRace(t)
 	tab := stock(t, 0)
-	many := chunkOf(tab, upTo(maxWindowBytes/keyOverhead)...)
-	reading, waiting := stockWindow(nil), stockWindow(chunkOf(tab, 0, 2, len(many.Ends)))
+	many := chunkOf(tab, upTo(maxWatchBytes/keyOverhead)...)
+	reading, waiting := stockWatch(nil), stockWatch(chunkOf(tab, 0, 2, len(many.Ends)))
 	reading.observe(many.Event())
 	waiting.observe(many.Event())
 	if reading.invalid == "" || waiting.invalid != "" || len(waiting.changed) != 2 {
@@ -148,12 +148,12 @@ func TestWindowBounds(t *testing.T) {
 	}
 }
 
-func TestBackdatedWindow(t *testing.T) {
+func TestBackdatedKeyWatch(t *testing.T) {
 	tab := stock(t, 0)
 	recent := recentEvents{events: []timedEvent{
 		{chunkOf(tab, 1).Event(), time.Now().Add(-time.Hour)}, {chunkOf(tab, 2).Event(), time.Now().Add(time.Hour)},
 	}}
-	w := stockWindow(chunkOf(tab, 1, 2, 3))
+	w := stockWatch(chunkOf(tab, 1, 2, 3))
 	recent.backdate(w)
 	if kept, err := w.unchangedRows(); err != nil || !slices.Equal(idsOf(kept.Raw), []int{1, 3}) || w.low.Tracked.Truncate(time.Hour) != time.Hour {
 		t.Errorf("kept %v after tracking for %v: %v", kept, w.low.Tracked, err)

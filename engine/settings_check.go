@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	gateInterval = notesInterval / 2
+	settingsCheckInterval = notesInterval / 2
 	// Outdated settings wait this long after the last node with the current ones, which may only be restarting.
 	restartPatience = 5 * time.Second
 	// After an outage of the state store, all nodes have expired, and they return in any order.
@@ -27,12 +27,12 @@ const (
 // errYields means that this node leaves the destination to one with the current settings.
 var errYields = errors.New("this node's settings are outdated")
 
-// gate keeps a destination's replaced settings from running while a live node has the current
+// settingsCheck keeps a destination's replaced settings from running while a live node has the current
 // ones. Only the supervisor's goroutine may call acquire and admit.
 //
 // The check under the lease decides. Until then, an outdated node withdraws its offer, so
 // that no owner hands the destination over in vain.
-type gate struct {
+type settingsCheck struct {
 	s       *supervisor
 	yields  bool         // the last check has failed
 	alone   bool         // it has waited, and no node has the current settings
@@ -40,7 +40,7 @@ type gate struct {
 }
 
 // acquire waits for the lease, or returns errYields once the settings turn out to be outdated.
-func (g *gate) acquire(ctx context.Context, destination string) (meta.Lease, error) {
+func (g *settingsCheck) acquire(ctx context.Context, destination string) (meta.Lease, error) {
 	g.alone = g.yields && g.wait(ctx)
 	g.yields = false
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -59,9 +59,9 @@ func (g *gate) acquire(ctx context.Context, destination string) (meta.Lease, err
 }
 
 // watch reads the state store only while the nodes disagree.
-func (g *gate) watch(ctx context.Context) error {
+func (g *settingsCheck) watch(ctx context.Context) error {
 	s := g.s
-	backoff := retry.Backoff{Min: gateInterval, Max: followInterval}
+	backoff := retry.Backoff{Min: settingsCheckInterval, Max: followInterval}
 	for backoff.Wait(ctx) == nil {
 		own := s.settings.Load().stamps()
 		differs := func(node cluster.Node) bool {
@@ -77,7 +77,7 @@ func (g *gate) watch(ctx context.Context) error {
 	return nil
 }
 
-func (g *gate) yield() error {
+func (g *settingsCheck) yield() error {
 	g.yields = true
 	if placement, ok := g.s.engine.store.(meta.Placement); ok {
 		placement.Decline(g.s.name)
@@ -86,7 +86,7 @@ func (g *gate) yield() error {
 }
 
 // wait returns when the settings are no longer outdated, no node has the current ones, or ctx ends.
-func (g *gate) wait(ctx context.Context) (alone bool) {
+func (g *settingsCheck) wait(ctx context.Context) (alone bool) {
 	s := g.s
 	defer g.warning.Store("")
 	var lastOutage time.Time
@@ -121,12 +121,12 @@ func (g *gate) wait(ctx context.Context) (alone bool) {
 			}
 			wasOwned = owned
 		}
-		_ = retry.Sleep(ctx, gateInterval) // the condition notices the end
+		_ = retry.Sleep(ctx, settingsCheckInterval) // the condition notices the end
 	}
 	return false
 }
 
-func (g *gate) warn(v verdict) {
+func (g *settingsCheck) warn(v verdict) {
 	text := errcode.Join(v.problem()+", so it stands by", disagreementFix)
 	if g.warning.Swap(text) != text {
 		g.s.log.Warn("standing by with other settings", "problem", v.problem(), "hint", disagreementFix)
@@ -134,7 +134,7 @@ func (g *gate) warn(v verdict) {
 }
 
 // admit decides under a new lease whether the settings may run.
-func (g *gate) admit(ctx context.Context) error {
+func (g *settingsCheck) admit(ctx context.Context) error {
 	s := g.s
 	v, err := s.judge(ctx)
 	if err == nil && v.outdated && s.followFile(v.cfg, v.isCurrent) {
