@@ -7,6 +7,13 @@
 //
 //	message -> slab -> task -> batch -> contiguous prefix of batches -> Ack
 //
+// # Terms
+//
+//   - Task: consecutive events of one batch, which one goroutine encodes.
+//   - Slab: messages of one task that share a buffer, and are published in one call.
+//   - Batch tracker: the list of unacknowledged batches, which counts the unfinished tasks of each.
+//   - Change ID: the change that a published message's headers identify.
+//
 // # Goroutines
 //
 // Run owns all goroutines of a Bridge and waits for them: one fetches, several

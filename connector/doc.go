@@ -11,6 +11,14 @@
 // Where source.wait_for_commit asks for it, a reader stops before each transaction until the source
 // has committed it. Positions at the end of the binlog then follow only committed transactions.
 //
+// # Terms
+//
+//   - Commit gate: the part of a reader that holds each transaction back until the source has
+//     committed it.
+//   - Commit wait: the commit gate's wait for one transaction. It has no deadline.
+//   - SQL session: one connection to the source, for SQL statements.
+//   - Foreign position: a position that another program, such as Canal, recorded.
+//
 // # Ordinals
 //
 // An ordinal numbers an event in a destination's stream. Each captured row

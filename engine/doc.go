@@ -19,3 +19,8 @@
 //
 // The repository's examples directory has a complete program for each way.
 package engine
+
+// Terms of the code, which a program does not need:
+//
+//   - Fetcher: the code that keeps an embedded consumer subscribed to one destination.
+//   - Settings check: the check that keeps a node with outdated settings from running a destination.

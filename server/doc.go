@@ -22,4 +22,11 @@
 // these errors, and errors.As for [BatchError], [DestinationError] and [SaveError].
 //
 // The methods that add, start and stop destinations are for the engine.
+//
+// # Terms
+//
+//   - Feed: a ring of events, with the state of the reader that fills it. A destination has a main
+//     feed, and a subscription that lags gets a private one.
+//   - Leaving the ring: a slow subscription gets its own reader, and keeps its ordinals. The
+//     setting is detach_after.
 package server

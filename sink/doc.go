@@ -7,6 +7,12 @@
 // lane, drop a message, or report success before the broker has persisted the
 // message.
 //
+// # Terms
+//
+//   - Producer batch: messages of one partition that the broker stores together. The sinks shorten
+//     it to batch, as the brokers' protocols do. It has nothing to do with a subscription's batch
+//     of events, which no sink sees.
+//
 // # Adding a kind of sink
 //
 // The project adds no more kinds (see CONTRIBUTING.md#scope). In a fork:

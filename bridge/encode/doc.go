@@ -11,4 +11,10 @@
 // The package starts no goroutines and saves nothing itself. A message's content,
 // routing and sequence never depend on a clock, randomness or the number of
 // writers (I5), so that a replay reproduces them.
+//
+// # Terms
+//
+//   - Encoding: the state of encoding consecutive events, from a cursor on. The bridge starts one
+//     for each of its encodings.
+//   - Withheld: a row that a replay leaves out, because newer settings reject it; see withhold.go.
 package encode

@@ -6,6 +6,11 @@
 // them only from a definition that provably applies at its position and matches
 // every column. Otherwise it is rejected.
 //
+// # Terms
+//
+//   - Heir: a name that may have inherited a rule through the lineage.
+//   - In-memory history: one whose table definitions are no longer saved, after [History.Detach].
+//
 // # The history
 //
 // information_schema shows only the present, but readers are at different positions

@@ -14,6 +14,13 @@
 // second compression. They are deleted as early as possible, because any delay caps the
 // rate at max_pending per delay.
 //
+// # Terms
+//
+//   - Log ID: distinguishes documents from those before a reset. It is stored as life.
+//   - Cursor move: cursors get new ordinals, which invalidates pending chunks. [Log.Rewind] begins
+//     one.
+//   - Cursor sample: the oldest cursor's ordinal at a point in time.
+//
 // # States of a chunk
 //
 // Chunks take ordinals but are not in the binlog, and a second SELECT may return

@@ -13,6 +13,18 @@
 //	index       Which messages refer to these parent keys?           temporary files
 //	repair      Does what is due, and observes what no event shows.  all of these
 //
+// # Terms
+//
+//   - Scan: a comparison of a whole table with its topic.
+//   - Fill: a mirror's first scan of a table under its current settings.
+//   - Sweep: one pass over all tables, which scans those that are due.
+//   - Proof: a scan that found no difference. It is void once something that it rests on has
+//     changed.
+//   - Doubt: a drift record, or another reason for a scan.
+//   - Obstacle: why repairs cannot make a table equal. Its basis is a hash of the settings that
+//     could remove it.
+//   - Ledger: all that is known about the tables of a destination's sinks.
+//
 // # The way of a repair
 //
 //  1. The connector reads an event that may change rows unseen. state.DriftRecorder applies it to

@@ -1,6 +1,15 @@
 // Package kafka publishes messages to Apache Kafka.
 // Most programs use package engine instead.
 //
+// # Terms
+//
+//   - Producer identity: the Kafka producer ID and producer epoch that survive restarts.
+//   - Pipe: one connection to a broker, with its requests in flight.
+//   - Kafka sequence: Kafka's own count of a producer's messages in a partition. It is not the
+//     sequence that binlogmq gives a change, which a messageSeq has with the sub-index.
+//   - Series: the cursor records whose sequences are comparable. Its number is stored as
+//     generation.
+//
 // # Delivery modes
 //
 // [AtLeastOnce] is an idempotent producer with a new producer ID per session.

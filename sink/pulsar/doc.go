@@ -2,6 +2,12 @@
 // using the broker's deduplication. It needs Pulsar 2.11 or later, which can
 // fence a previous producer.
 //
+// # Terms
+//
+//   - Limiter: the limit on the messages and bytes in flight.
+//   - Hold manager: the code that manages the sink's own subscription on each partition; see
+//     hold.go.
+//
 // # Deduplication
 //
 // Each partition has one lane (a send queue) and one Exclusive producer, named
@@ -57,8 +63,8 @@
 // # Goroutines
 //
 // A session owns a client, a watchdog, probes for outages and throttling, the loops of the
-// hold manager and its search for unused topics, the topic subscriber, the compactor and the postponed checks of policies, the hold manager's concurrent releases, and one goroutine for each lane that is
-// opening or waiting. The first error ends the session, and Reset
-// starts a new one. Close waits for all goroutines. Errors and logs never contain
-// message keys or values.
+// hold manager and its search for unused topics, the topic subscriber, the compactor and the
+// postponed checks of policies, the hold manager's concurrent releases, and one goroutine for each
+// lane that is opening or waiting. The first error ends the session, and Reset starts a new one.
+// Close waits for all goroutines. Errors and logs never contain message keys or values.
 package pulsar

@@ -213,7 +213,7 @@ func (s *Sink) done(e *entry, err error) {
 	m := e.m
 	e.m = nil
 	m.Done(err)
-	s.limiter.leave(e.size) // after Done: an empty limiter means that no completion is under way
+	s.limiter.leave(e.size) // after Done: with nothing in flight, no completion is under way
 }
 
 // Flush implements sink.Sink.

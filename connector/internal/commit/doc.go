@@ -10,5 +10,6 @@
 //   - MySQL counts the transactions without a GTID that have not committed; see [Prover.Anonymous].
 //   - MariaDB reports the binlog position of its last commit; see [Prover.MariaDB].
 //
+// A prover is the code that asks a server for this evidence.
 // Elapsed time is never evidence, and neither is a question that has failed.
 package commit

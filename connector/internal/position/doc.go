@@ -1,12 +1,21 @@
 // Package position finds and verifies positions in the binlog of one server.
 //
 // It resolves where to start, and proves that a saved position still means what it meant
-// when it was read: by its GTIDs, and by its fingerprint, because a server reuses GTIDs and
-// file names after a reset. Without GTIDs, it translates a position from another server
+// when it was read: by its GTIDs, and by its binlog fingerprint, because a server reuses GTIDs
+// and file names after a reset. Without GTIDs, it translates a position from another server
 // by commit time. That one server lacks a position does not mean that it is lost; package
 // servers decides that.
 //
-// # Fingerprints
+// # Terms
+//
+//   - Harmless: an errant transaction that was read, and changed no captured row or definition.
+//   - Unread: an errant transaction that may have changed anything. It precedes the first start or
+//     a change of the captured tables, or an operator has accepted it.
+//   - Forgiven GTID: an errant transaction that the next server need not have, because it is
+//     harmless or unread.
+//   - Omitted: a GTID that was taken out of the position, because a server lacked that transaction.
+//
+// # Binlog fingerprints
 //
 // A position holds its file's creation time, and a stamp of the last transaction that
 // changed anything: its origin, times, GTID and a checksum of its first change. A server

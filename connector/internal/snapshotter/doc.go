@@ -18,4 +18,8 @@
 // The read view of a table without a key holds a metadata lock, so a probe detects
 // waiting DDL and ends the scan. The server ends it too if it stays unread for ten minutes,
 // so a scan that is held back reads ahead into temporary files.
+//
+// # Terms
+//
+//   - Key watch: the record of the keys that the stream changes while a chunk is read.
 package snapshotter

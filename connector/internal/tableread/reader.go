@@ -1,5 +1,3 @@
-// Package tableread reads table rows with SELECT and returns them as binlog row
-// images. It takes no row locks and writes nothing to the source.
 package tableread
 
 import (

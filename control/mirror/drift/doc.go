@@ -10,6 +10,10 @@
 // everything else gets copies, and [Encode] keeps the text of what has not changed. Package state
 // locks and saves the ledger, and package repair does the work.
 //
+// # Terms
+//
+//   - Timestamp: a time that never goes back, and so orders events and results.
+//
 // # Records
 //
 //	Record        A doubt: events of one cause that may have made a table differ. It needs a

@@ -48,4 +48,10 @@
 // if the row is absent, so neither overwrites a newer change. But other rows and producers can have
 // the same message key. So a guard also drops each removal whose key has got a message between
 // the comparison and the repair's position in the stream.
+//
+// # Terms
+//
+//   - Nominee: a key that a cascade may have changed.
+//   - Brief: the 25-byte summary of a row or message in a scan's first stage.
+//   - Environment: the state that lasts as long as a [Verifier].
 package verify

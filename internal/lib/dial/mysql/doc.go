@@ -23,4 +23,14 @@
 // connection_control also counts every other login that is greeted but gets no session, as in
 // offline mode or at a connection limit. These start no pause. Instead, the account's logins take
 // turns until one succeeds, and each waits for its answer as a probe does.
+//
+// # Terms
+//
+//   - Login pause: the time after a refused login in which a process does not try that login again.
+//     It doubles with each refusal.
+//   - Login gate: the code that keeps a process's login pauses, and decides which logins may reach
+//     a server.
+//   - Scope: the logins that a pause covers: those of one account and password, or all with the
+//     same address and TLS files.
+//   - Probe: the one login that is tried when a pause is over.
 package mysql
