@@ -99,7 +99,7 @@ func (f *feed) leadsToTail(i int64, p *event.Position) bool {
 	tail := &f.tail.Position
 	// Only the GTIDs are in question, so the file and the offset are the tail's.
 	reached := event.Position{GTIDs: p.GTIDs.Clone(), ServerUUID: p.ServerUUID, File: tail.File, Offset: tail.Offset}
-	for next := f.ring.Next(); i < next; i++ {
+	for ; i < f.ring.Next(); i++ {
 		if e := f.ring.Event(i); e.Kind == event.End && e.Txn.Snapshot == nil {
 			if reached.GTIDs.Contains(e.Txn.GTID) {
 				return false // the position has that transaction already, or it has no GTID

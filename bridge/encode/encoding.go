@@ -103,20 +103,18 @@ type Encoding struct {
 	omissions    Omissions
 	omitAbove    int
 
-	withholding withholding         // nil unless a replay leaves out rows
-	counts      messageCounts       // only with withholding
-	counter     *transactionCounter // nil without transaction metadata
-	query       *rowQuery           // the last one that Plan has seen in this transaction
+	counts  messageCounts       // nil unless a replay withholds rows
+	counter *transactionCounter // nil without transaction metadata
+	query   *rowQuery           // the last one that Plan has seen in this transaction
 }
 
 // NewEncoding starts an encoding. In a replay it may ask the broker for message counts.
 func (e *Encoder) NewEncoding(ctx context.Context, topics Topics, start Start) (_ *Encoding, err error) {
 	s := e.newEncoding(topics, start)
-	if s.withholding, err = newWithholding(ctx, &e.o, start.Withheld); err != nil {
+	if s.planner.withholding, err = newWithholding(ctx, &e.o, start.Withheld); err != nil {
 		return nil, err
 	}
-	s.planner.withholding = s.withholding
-	if broker, ok := e.o.Sink.(sink.Broker); ok && s.withholding != nil {
+	if broker, ok := e.o.Sink.(sink.Broker); ok && s.planner.withholding != nil {
 		s.counts = broker.AcknowledgedCounts()
 	}
 	return s, nil
@@ -148,7 +146,7 @@ func (s *Encoding) EndEarlierFormat(ordinal int64) {
 // Serial reports whether one writer must encode all parts in order, because
 // messages depend on earlier ones.
 func (s *Encoding) Serial() bool {
-	return s.withholding != nil || s.counter != nil || s.WriterAddsTopics()
+	return s.planner.withholding != nil || s.counter != nil || s.WriterAddsTopics()
 }
 
 // WriterAddsTopics reports whether writers call [Topics] too, not only Plan.

@@ -117,7 +117,7 @@ func (x *Writer) keep(o *outgoing, to *target) {
 		x.take()
 	} else if to.published != nil && to.published.Skip(x.last(), o.e.Txn, o.rowNumber()) {
 		x.take()
-	} else if x.encoding.withholding != nil && x.encoding.counts.withholds(x.last(), o.rejectedBy) {
+	} else if x.encoding.planner.withholding != nil && x.encoding.counts.withholds(x.last(), o.rejectedBy) {
 		x.take()
 	}
 }

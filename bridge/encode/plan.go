@@ -65,7 +65,7 @@ type planner struct {
 	c             *compiled
 	topics        Topics
 	merges        Merges      // may be nil
-	withholding   withholding // of the encoding
+	withholding   withholding // never changes, so writers may read it
 	withheldUntil int64       // the last ordinal that recordWithheld has recorded
 	uniqueKeys    bool
 	previewing    bool             // schemas must not be registered

@@ -35,9 +35,9 @@ import (
 //
 // Each piece of state has one owner:
 //
-//	withholding            nobody changes it after newWithholding
+//	planner.withholding    nobody changes it after newWithholding
 //	planner.withheldUntil  the goroutine that plans; see recordWithheld
-//	messageCounts          the only writer, since an encoding with a withholding is serial
+//	Encoding.counts        the only writer, since an encoding with a withholding is serial
 
 // Withheld records that a replay left out the rows that some newer settings reject.
 type Withheld struct {

@@ -104,10 +104,9 @@ func inheritColumn(all []selector, t *event.Table, column string, own, inherited
 			}
 			for _, s := range r.selectors {
 				named := s.pattern.MatchString(a.Column)
-				inheritedInclude := s.action == included && !isOwn
 				appliesAlready := isOwn && s.pattern.MatchString(column) // see namedSelectors
 				switch {
-				case inheritedInclude:
+				case s.action == included && !isOwn: // an inherited include list
 					if named {
 						listedIn[event.Name{Schema: a.Schema, Name: a.Table}] = true
 					} else if !a.Added { // it hides only what it hid in the original

@@ -93,21 +93,22 @@ func (s *originalSearch) explains(original, created ddl.Change) bool {
 // candidates returns the tables that have or inherit rules, the likeliest originals first. Of tables
 // that are alike, it returns only a few; see table_index.go.
 func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
+	name := created.Name
 	x := s.index()
 	tables := tableSet{}
 	if s.selected {
 		s.addUnlisted(tables, x.columnPatterns)
 		for _, c := range x.classes {
 			if c.columnRule && (!c.proven || s.explains(ddl.Change{Table: c.def}, created)) {
-				c.addOriginals(tables, created.Name)
+				c.addOriginals(tables, name)
 			}
 		}
 	} else {
 		for _, column := range allColumns(created.Table) {
 			for _, c := range x.byColumn[strings.ToLower(column)] {
 				if hasColumnsOf(created.Table, c.def) {
-					c.addSamples(tables, created.Name)
-					c.addNamesakes(tables, created.Name)
+					c.addSamples(tables, name)
+					c.addNamesakes(tables, name)
 				}
 			}
 		}
@@ -115,12 +116,11 @@ func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
 	// A table with a rule of its own precedes one that only inherits. Among equals, the same database comes first.
 	rank := map[ddl.Name]int{}
 	for n := range tables {
-		hasRules := len(s.protections(n, s.v.lineage.lineage.of(n, s.after), []string{""})) > 0
-		if n == created.Name || !hasRules {
-			continue
+		if n == name || len(s.protections(n, s.v.lineage.lineage.of(n, s.after), []string{""})) == 0 {
+			continue // no rule reaches it
 		}
 		rank[n] = 0
-		if n.Schema != created.Name.Schema {
+		if n.Schema != name.Schema {
 			rank[n]++
 		}
 		if !s.ruled.adds(n, ddl.Name{}) {

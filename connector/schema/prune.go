@@ -139,7 +139,9 @@ func (l *lineage) pruneUnused(passed func(*step) bool, gone func(ddl.Name) bool,
 		if s.Kind == stepRename {
 			// Only this rename shows copiesToVacantName that a remembered heir has left its name.
 			vacatesHeir := meet(s.From, s)
-			obsolete = obsolete || !vacatesHeir && isSuperseded(s, to)
+			if !vacatesHeir && isSuperseded(s, to) {
+				obsolete = true
+			}
 		}
 		if obsolete && passed(s) {
 			return false
