@@ -18,8 +18,12 @@ import (
 // restart kills the process, and starts one that the open page can reach.
 func (s *site) restart() {
 	address := s.Admin()
+	text, err := os.ReadFile(s.ConfigFile()) // the file ends with its process
+	must(s.t, err)
 	s.Kill()
-	s.Child = process.StartFile(s.t, s.ConfigFile(), address, process.Options{})
+	path := filepath.Join(s.t.TempDir(), "config.yaml")
+	must(s.t, os.WriteFile(path, text, 0o600))
+	s.Child = process.StartFile(s.t, path, address, process.Options{})
 }
 
 func (s *site) editConfig(old, replacement string) {
