@@ -41,5 +41,6 @@ func CheckImports(cfg *config.Config) error {
 }
 
 func missingImport(setting, name string) error {
-	return errcode.ConfigInvalid.Errorf(`this program was built without %s; fix: add import _ "github.com/binlogmq/binlogmq/engine/%s" to it`, setting, name)
+	return errcode.ConfigInvalid.Errorf("this program was built without %s", setting).
+		WithFixf(`add import _ "github.com/binlogmq/binlogmq/engine/%s" to it`, name)
 }
