@@ -59,6 +59,8 @@ func TestAlertsAndGrafanaUseServedMetrics(t *testing.T) {
 			continue // likewise; see TestTableStateMetrics
 		case "binlogmq_sink_keyless_tables":
 			continue // likewise; see TestHousekeepingNeedsNobody
+		case "binlogmq_sink_held_back_tables":
+			continue // it needs such a table; see TestGuessesAreVisibleAndAnsweredOnce
 		}
 		p.Await("the metric "+m[1], patience, func(*admin.Report) bool {
 			p.Get("/api/status") // measures the binlog retention now, not after a minute
