@@ -27,7 +27,7 @@ func columnHistory(t *testing.T, steps ...string) *history {
 		if name, sql, isDDL := strings.Cut(step, ": "); isDDL {
 			h.ddl(sql, "")
 			before := &event.Definition{Columns: []event.DefinedColumn{{Name: "n"}}}
-			h.events[len(h.events)-1].Stmt.Defined = []event.Defined{{Schema: "shop", Name: name, Before: before}}
+			h.events[len(h.events)-1].Stmt.Defined = []event.Defined{{Schema: "shop", Table: name, Before: before}}
 		} else {
 			table := testTable(t, step[1:], true)
 			if step[0] == '-' {

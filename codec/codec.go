@@ -83,7 +83,7 @@ type JSONWriter interface {
 // value for each of its table's columns. An insert needs no before image, and a delete no after image.
 func CheckRow(format string, r *event.Row, columns int) error {
 	if r.Op < event.Insert || r.Op > event.Delete {
-		return fmt.Errorf("%s: table %s.%s: unknown operation %d", format, r.Table.Schema, r.Table.Name, r.Op)
+		return fmt.Errorf("%s: table %s: unknown operation %d", format, r.Table.FullName(), r.Op)
 	}
 	noBefore := r.Op == event.Insert && len(r.Before) == 0
 	noAfter := r.Op == event.Delete && len(r.After) == 0
@@ -92,12 +92,12 @@ func CheckRow(format string, r *event.Row, columns int) error {
 	if beforeFits && afterFits {
 		return nil
 	}
-	return fmt.Errorf("%s: table %s.%s: row with %d and %d values, table with %d columns",
-		format, r.Table.Schema, r.Table.Name, len(r.Before), len(r.After), columns)
+	return fmt.Errorf("%s: table %s: row with %d and %d values, table with %d columns",
+		format, r.Table.FullName(), len(r.Before), len(r.After), columns)
 }
 
 // RowError adds the format, table and binlog position to an encoding error.
 func RowError(format string, r *event.Row, err error) error {
-	return fmt.Errorf("%s: table %s.%s: row change %d (%s) at %s:%d: %w",
-		format, r.Table.Schema, r.Table.Name, r.Ordinal, r.Op, r.Event.File, r.Event.Start, err)
+	return fmt.Errorf("%s: table %s: row change %d (%s) at %s:%d: %w",
+		format, r.Table.FullName(), r.Ordinal, r.Op, r.Event.File, r.Event.Start, err)
 }

@@ -52,7 +52,7 @@ func AppendTablesWithin(dst []byte, s *event.Statement, most int) []byte {
 func appendChange(dst []byte, c *event.Change) []byte {
 	dst = fmt.Appendf(dst, `{"action":"%s","kind":"%s"`, c.Action, c.Object)
 	for _, n := range [...]struct{ prefix, schema, name string }{
-		{"", c.Schema, c.Name}, {"old_", c.Old.Schema, c.Old.Name}, {"like_", c.Like.Schema, c.Like.Name}, {"on_", c.On.Schema, c.On.Name},
+		{"", c.Schema, c.Name}, {"old_", c.Old.Schema, c.Old.Table}, {"like_", c.Like.Schema, c.Like.Table}, {"on_", c.On.Schema, c.On.Table},
 	} {
 		if n.schema != "" {
 			dst = fmt.Appendf(dst, `,"%sdatabase":%s`, n.prefix, jsonwrite.Quote(n.schema))

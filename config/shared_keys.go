@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Two sinks can write one key for different rows. For example, the destinations eu and us each have
@@ -29,8 +30,8 @@ type keyedOutput struct {
 	hasKeyField bool
 	accepted    bool // the file says that equal keys are meant, or imitates another tool
 
-	lists  [][]string                 // a table belongs to the output if all of them select it
-	tables func() []tablefilter.Names // of lists; slow for long ones, and rarely needed
+	lists  [][]string              // a table belongs to the output if all of them select it
+	tables func() []tablename.Name // of lists; slow for long ones, and rarely needed
 }
 
 // checkSharedKeys refuses each output that can overwrite the rows of another sink, or be overwritten.
@@ -101,7 +102,7 @@ func (r *report) keyedOutputs(key string, d *Destination, s *Sink) (outputs []*k
 		o := &keyedOutput{key: key, destination: d, sink: s, accepted: declined || s.Compatibility != CompatibleNone}
 		o.setTemplates(topic, keys)
 		o.lists = [][]string{d.Tables, tablefilter.AsWritten(s.Tables), slices.Clip(unrouted), {cmp.Or(pattern, tablefilter.All)}}
-		o.tables = sync.OnceValue(func() []tablefilter.Names { return tablefilter.Common(o.lists...) })
+		o.tables = sync.OnceValue(func() []tablename.Name { return tablefilter.Common(o.lists...) })
 		outputs = append(outputs, o)
 	}
 	for i := range s.Routes {
@@ -156,7 +157,7 @@ func (o *keyedOutput) collidesWith(other *keyedOutput) bool {
 	}
 
 	// A field of only one template must have one value, as shop has for {schema}.{table} and shop.{table}.
-	expand := func(template string, t tablefilter.Names) string {
+	expand := func(template string, t tablename.Name) string {
 		if !bySchema {
 			template = strings.ReplaceAll(template, "{schema}", t.Schema)
 		}

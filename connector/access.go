@@ -11,12 +11,13 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // UnreadableTable is a captured table that the account cannot read, or that a cascade can
 // reach through such a table.
 type UnreadableTable struct {
-	TableName
+	tablename.Ref
 	Ancestor string // for a readable table: the one whose foreign keys are hidden, which may be itself
 	Grant    string // the statement that fixes it
 }
@@ -25,13 +26,13 @@ type UnreadableTable struct {
 type accessProbes struct {
 	mu     sync.Mutex
 	grants string // the answers hold as long as these do
-	denied map[ddl.Name]bool
+	denied map[tablename.Name]bool
 }
 
 // Unreadable returns the captured tables that the account cannot read, which the server does
 // not list. It considers those in the schema history, and known. If the account's grants have
 // changed, the stream reads its foreign keys again.
-func (c *Connector) Unreadable(ctx context.Context, known []TableName) (tables []UnreadableTable, err error) {
+func (c *Connector) Unreadable(ctx context.Context, known []tablename.Ref) (tables []UnreadableTable, err error) {
 	if err := c.opt.History.Load(ctx); err != nil {
 		return nil, err
 	}
@@ -49,10 +50,10 @@ func (c *Connector) Unreadable(ctx context.Context, known []TableName) (tables [
 		return nil, err
 	}
 	grants, captured := sv.UUID+privileges.Text, c.opt.tables(sv)
-	uncovered := slices.DeleteFunc(c.tablesThatMayExist(known), func(n ddl.Name) bool {
-		return !captured.Match(n.Schema, n.Table) || privileges.CanReadTable(sv, n)
+	uncovered := slices.DeleteFunc(c.tablesThatMayExist(known), func(n tablename.Name) bool {
+		return !captured.MatchName(n) || privileges.CanReadTable(sv, n)
 	})
-	denied, err := c.probes.ask(ctx, s, grants, uncovered, func(n ddl.Name) string { return c.defs.ReadProbe(sv, n) })
+	denied, err := c.probes.ask(ctx, s, grants, uncovered, func(n tablename.Name) string { return c.defs.ReadProbe(sv, n) })
 	if err != nil {
 		return nil, err
 	}
@@ -63,23 +64,23 @@ func (c *Connector) Unreadable(ctx context.Context, known []TableName) (tables [
 	c.diag.LearnAccount(ctx, s)
 	for _, n := range denied {
 		delete(ancestors, sv.Dialect().Fold(n))
-		tables = append(tables, UnreadableTable{TableName{n.Schema, n.Table, sv.Caseless()}, "", c.diag.GrantOn(n)})
+		tables = append(tables, UnreadableTable{n.WithCaseless(sv.Caseless()), "", c.diag.GrantOn(n)})
 	}
 	for n, ancestor := range ancestors {
-		tables = append(tables, UnreadableTable{TableName{n.Schema, n.Table, sv.Caseless()}, ancestor.Table.String(), ancestor.Grant(c.diag.AccountName())})
+		tables = append(tables, UnreadableTable{n.WithCaseless(sv.Caseless()), ancestor.Table.String(), ancestor.Grant(c.diag.AccountName())})
 	}
 	return tables, nil
 }
 
-func (c *Connector) tablesThatMayExist(known []TableName) (names []ddl.Name) {
-	states := map[ddl.Name]ddl.State{}
+func (c *Connector) tablesThatMayExist(known []tablename.Ref) (names []tablename.Name) {
+	states := map[tablename.Name]ddl.State{}
 	history, _, _ := c.opt.History.Tables()
 	for _, t := range history {
 		states[t.Name] = t.State
 	}
 	for _, t := range known {
-		if _, ok := states[t.ddl()]; !ok {
-			states[t.ddl()] = ddl.Unknown
+		if _, ok := states[t.Name]; !ok {
+			states[t.Name] = ddl.Unknown
 		}
 	}
 	for name, state := range states {
@@ -98,11 +99,11 @@ func (p *accessProbes) forget() {
 
 // ask returns those of the tables that the server denies. It does so whether or not they exist.
 // After a failed probe, it asks again next time.
-func (p *accessProbes) ask(ctx context.Context, s *source.SQLSession, grants string, tables []ddl.Name, probe func(ddl.Name) string) (denied []ddl.Name, err error) {
+func (p *accessProbes) ask(ctx context.Context, s *source.SQLSession, grants string, tables []tablename.Name, probe func(tablename.Name) string) (denied []tablename.Name, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	answers := map[ddl.Name]bool{}
-	var unknown []ddl.Name
+	answers := map[tablename.Name]bool{}
+	var unknown []tablename.Name
 	for _, n := range tables {
 		if isDenied, known := p.denied[n]; known && p.grants == grants {
 			answers[n] = isDenied
@@ -111,7 +112,7 @@ func (p *accessProbes) ask(ctx context.Context, s *source.SQLSession, grants str
 		}
 	}
 	var failure error
-	err = s.QueryTables(ctx, unknown, probe, func(n ddl.Name, _ source.Result, err error) {
+	err = s.QueryTables(ctx, unknown, probe, func(n tablename.Name, _ source.Result, err error) {
 		switch {
 		case err == nil, source.Refused(err), source.Denied(err):
 			answers[n] = source.Denied(err)
@@ -121,16 +122,16 @@ func (p *accessProbes) ask(ctx context.Context, s *source.SQLSession, grants str
 		}
 	})
 	p.grants, p.denied = grants, answers
-	return slices.DeleteFunc(tables, func(n ddl.Name) bool { return !answers[n] }), cmp.Or(err, failure)
+	return slices.DeleteFunc(tables, func(n tablename.Name) bool { return !answers[n] }), cmp.Or(err, failure)
 }
 
 // unreadableAncestors is [cascade.Graph.UnreadableAncestors] for a server that does not log cascades.
-func (defs *definitions) unreadableAncestors(ctx context.Context, s *source.SQLSession, sv *source.Server, grants string) (map[ddl.Name]cascade.Denial, error) {
+func (defs *definitions) unreadableAncestors(ctx context.Context, s *source.SQLSession, sv *source.Server, grants string) (map[tablename.Name]cascade.Denial, error) {
 	if logged, err := logsCascades(ctx, s, sv); logged || err != nil || defs.opt.Drift == nil {
 		return nil, err
 	}
 	cat := defs.Catalog(ctx, s.Address, sv)
 	defer cat.Close()
-	src := cascade.Source{Server: sv, Catalog: cat, Captured: defs.opt.tables(sv).Match, Denied: defs.warnAboutDenial(ctx), Failed: defs.warnAboutLookup}
+	src := cascade.Source{Server: sv, Catalog: cat, Captured: defs.opt.tables(sv).MatchName, Denied: defs.warnAboutDenial(ctx), Failed: defs.warnAboutLookup}
 	return defs.foreignKeys.UnreadableAncestors(src, s, grants)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // RequireSelectOnAll returns a [StopError] unless the account has SELECT on a whole database, or for ""
@@ -59,7 +60,7 @@ func (c *Connector) suggestedPatterns(ctx context.Context, s *source.SQLSession,
 	databases, _ := s.Databases(ctx) // a placeholder will do
 	for _, name := range databases {
 		if c.opt.tables(sv).MatchSchema(name) {
-			patterns = append(patterns, tablefilter.Literal(name, "")+"*")
+			patterns = append(patterns, tablefilter.Literal(tablename.Name{Schema: name})+"*")
 		}
 	}
 	if len(patterns) == 0 || len(patterns) > 5 {

@@ -5,12 +5,12 @@ import (
 	"context"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // cascades returns binlog.Options.Cascades, which may be nil.
@@ -18,9 +18,9 @@ func (defs *definitions) cascades(ctx context.Context, look *schemaSource) func(
 	if defs.opt.Drift == nil {
 		return nil
 	}
-	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).Match, Denied: defs.warnAboutDenial(ctx), Failed: defs.warnAboutLookup}
+	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).MatchName, Denied: defs.warnAboutDenial(ctx), Failed: defs.warnAboutLookup}
 	return func(schema, table string) (*binlog.Cascades, error) {
-		return defs.foreignKeys.Of(src, ddl.Name{Schema: schema, Table: table})
+		return defs.foreignKeys.Of(src, tablename.Name{Schema: schema, Table: table})
 	}
 }
 
@@ -38,8 +38,8 @@ func (defs *definitions) warnAboutDenial(ctx context.Context) func(*source.SQLSe
 }
 
 // warnAboutLookup is cascade.Source.Failed.
-func (defs *definitions) warnAboutLookup(table ddl.Name, err error) {
-	defs.log.Warn("cannot read foreign keys, so cascades may go unnoticed; retrying", "table", cmp.Or(table, ddl.Name{Schema: "*", Table: "*"}).String(), "error", err,
+func (defs *definitions) warnAboutLookup(table tablename.Name, err error) {
+	defs.log.Warn("cannot read foreign keys, so cascades may go unnoticed; retrying", "table", cmp.Or(table, tablename.Name{Schema: "*", Table: "*"}).String(), "error", err,
 		"hint", "sinks with auto_repair compare the affected tables; for other sinks, run `binlogmq verify` afterwards")
 }
 
@@ -55,7 +55,7 @@ func logsCascades(ctx context.Context, s *source.SQLSession, sv *source.Server) 
 
 // reach returns binlog.Options.Reach.
 func (defs *definitions) reach(look *schemaSource) func(binlog.Write) (binlog.Reach, error) {
-	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).Match}
+	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).MatchName}
 	return func(w binlog.Write) (binlog.Reach, error) { return cascade.Reach(src, defs.diag.AccountName(), w) }
 }
 
@@ -76,5 +76,5 @@ func (defs *definitions) UnloggedCascades(ctx context.Context, s *source.SQLSess
 	}
 	cat := defs.Catalog(ctx, s.Address, sv)
 	defer cat.Close()
-	return cascade.Read(cascade.Source{Server: sv, Catalog: cat, Captured: defs.opt.tables(sv).Match, Denied: denied}, s)
+	return cascade.Read(cascade.Source{Server: sv, Catalog: cat, Captured: defs.opt.tables(sv).MatchName, Denied: denied}, s)
 }

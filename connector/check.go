@@ -6,6 +6,7 @@ import (
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Check inspects the settings, privileges and captured tables at every address
@@ -31,18 +32,18 @@ type Load struct {
 }
 
 // EstimateLoad returns the load with a snapshot of these tables. It reads none of their rows.
-func (c *Connector) EstimateLoad(ctx context.Context, tables []TableName) Load {
+func (c *Connector) EstimateLoad(ctx context.Context, tables []tablename.Ref) Load {
 	load := Load{Connections: c.checker.ConnectionsWanted()}
 	if len(tables) == 0 {
 		return load
 	}
 	reader := c.tableReader()
 	defer reader.Close()
-	rows := reader.Estimate(ctx, "", ddlNames(tables))
-	bytes := reader.Statistic(ctx, "", "DATA_LENGTH", ddlNames(tables))
+	rows := reader.Estimate(ctx, "", namesOf(tables))
+	bytes := reader.Statistic(ctx, "", "DATA_LENGTH", namesOf(tables))
 	for _, t := range tables {
-		n, hasRows := rows[t.ddl()]
-		size, hasBytes := bytes[t.ddl()]
+		n, hasRows := rows[t.Name]
+		size, hasBytes := bytes[t.Name]
 		load.Rows += n
 		load.Bytes += size
 		if !hasRows || !hasBytes {

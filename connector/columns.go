@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // ColumnSelector chooses the columns that a destination captures. It must be
@@ -50,7 +51,7 @@ type narrower struct {
 	size      int
 	scratch   []byte
 	bitmaps   []byte
-	logged    map[ddl.Name]bool
+	logged    map[tablename.Name]bool
 	inherited map[string]bool // rules that were logged
 }
 
@@ -74,7 +75,7 @@ func (n *narrower) rows(c *Connector, e *event.Event) (err error) {
 	marked, known := n.tables[e.Table]
 	if !known {
 		if n.tables == nil || n.size > maxNarrowedTables {
-			*n = narrower{tables: map[*event.Table]*event.Table{}, logged: map[ddl.Name]bool{}, inherited: map[string]bool{}}
+			*n = narrower{tables: map[*event.Table]*event.Table{}, logged: map[tablename.Name]bool{}, inherited: map[string]bool{}}
 		}
 		if marked, err = n.mark(c, e); err != nil {
 			return err
@@ -145,7 +146,7 @@ func (n *narrower) mark(c *Connector, e *event.Event) (*event.Table, error) {
 			unreadable++
 		}
 	}
-	if name := (ddl.Name{Schema: t.Schema, Table: t.Name}); unreadable > 0 && !n.logged[name] {
+	if name := t.TableName(); unreadable > 0 && !n.logged[name] {
 		n.logged[name] = true
 		c.log.Info("columns without a SELECT grant are not captured", "table", name.String(), "columns", unreadable)
 	}
@@ -182,7 +183,7 @@ func (n *narrower) logInherited(c *Connector, t *event.Table) {
 	if !ok {
 		return
 	}
-	table := t.Schema + "." + t.Name
+	table := t.FullName()
 	logOnce := func(message string, notes []string) {
 		for _, rule := range notes {
 			if !n.inherited[table+rule] {
@@ -196,7 +197,7 @@ func (n *narrower) logInherited(c *Connector, t *event.Table) {
 }
 
 // capturedColumns returns the definition of the columns that a query may select.
-func (defs *definitions) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
+func (defs *definitions) capturedColumns(sv *source.Server, n tablename.Name, def *ddl.Table) (*ddl.Table, error) {
 	t := defs.tableNamed(sv, n)
 	if !defs.narrows(t) {
 		return def, nil
@@ -247,9 +248,9 @@ func (defs *definitions) capturedColumns(sv *source.Server, n ddl.Name, def *ddl
 
 // ReadProbe returns a query that is denied if the account lacks SELECT on a
 // table. Column-level grants suffice for a table with column rules.
-func (defs *definitions) ReadProbe(sv *source.Server, n ddl.Name) string {
+func (defs *definitions) ReadProbe(sv *source.Server, n tablename.Name) string {
 	if defs.narrows(defs.tableNamed(sv, n)) {
-		return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 0"
+		return "SELECT 1 FROM " + n.Quoted() + " LIMIT 0"
 	}
-	return "SELECT * FROM " + source.QuoteTable(n) + " LIMIT 0"
+	return "SELECT * FROM " + n.Quoted() + " LIMIT 0"
 }

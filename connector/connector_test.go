@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 )
 
@@ -174,7 +175,7 @@ func TestHistoryTooLarge(t *testing.T) {
 		k := &small{}
 		r := &reader{c: newUnit(t), history: schema.NewHistory(k), full: full, put: func(context.Context, []*event.Event) error { return nil }}
 		position := event.Position{File: "binlog.000001", Offset: 4, ServerUUID: "s"}
-		none := schema.Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, position, nil }}
+		none := schema.Opening{Begin: func() (map[tablename.Name]*ddl.Table, event.Position, error) { return nil, position, nil }}
 		if _, err := r.history.Open(position, schema.ViewOptions{}, none); err != nil {
 			t.Fatal(err)
 		}
@@ -185,7 +186,7 @@ func TestHistoryTooLarge(t *testing.T) {
 			if full && err != nil || !full && (!errors.As(err, &stop) || stop.Destination != "shop" || stop.Fix == "") {
 				t.Errorf("full metadata %v: %v", full, err)
 			}
-			r.history.Forget(ddl.Name{Schema: "shop", Table: "t"}) // there is something to be saved again
+			r.history.Forget(tablename.Name{Schema: "shop", Table: "t"}) // there is something to be saved again
 		}
 		if full && k.asked != 2 { // the second attempt omits tables that are not captured
 			t.Errorf("it is tried %d times", k.asked)
@@ -221,7 +222,7 @@ func TestHistoryNotSaved(t *testing.T) {
 		return nil
 	}}
 	position := event.Position{File: "binlog.000001", Offset: 4, ServerUUID: "s"}
-	none := schema.Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, position, nil }}
+	none := schema.Opening{Begin: func() (map[tablename.Name]*ddl.Table, event.Position, error) { return nil, position, nil }}
 	if _, err := r.history.Open(position, schema.ViewOptions{}, none); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // FindCopies adds to a history what a first start would make of the existing tables; see
@@ -31,9 +32,9 @@ func (c *Connector) FindCopies(ctx context.Context, h *schema.History) error {
 	defer cat.Close()
 	captured := c.opt.tables(sv)
 	return h.FindCopies(schema.Catalog{
-		Tables:   func() ([]ddl.Name, error) { return tableNames(ctx, s, sv) },
-		Captured: func(n ddl.Name) bool { return captured.Match(n.Schema, n.Table) },
-		Definitions: func(selected func(string) bool) (map[ddl.Name]*ddl.Table, error) {
+		Tables:   func() ([]tablename.Name, error) { return tableNames(ctx, s, sv) },
+		Captured: captured.MatchName,
+		Definitions: func(selected func(string) bool) (map[tablename.Name]*ddl.Table, error) {
 			return cat.Read(s, func(database string) bool { return selected(sv.Folded(database)) }, nil)
 		},
 	})
@@ -68,7 +69,7 @@ func (c *Connector) FindTemplates(ctx context.Context) {
 
 // findTemplates lets an open history know which excluded tables are empty. After a failure, they count as having rows.
 func (c *Connector) findTemplates(ctx context.Context, h *schema.History) {
-	err := h.FindEmpty(c.opt.History, func(wanted func(ddl.Name) bool) (empty []ddl.Name, end event.Position, err error) {
+	err := h.FindEmpty(c.opt.History, func(wanted func(tablename.Name) bool) (empty []tablename.Name, end event.Position, err error) {
 		s, sv, err := c.servers.Connect(ctx)
 		if err != nil {
 			return nil, end, err
@@ -79,8 +80,8 @@ func (c *Connector) findTemplates(ctx context.Context, h *schema.History) {
 		if err != nil {
 			return nil, end, err
 		}
-		names = slices.DeleteFunc(names, func(n ddl.Name) bool { return !wanted(n) })
-		err = s.QueryTables(ctx, names, selectAnyRow, func(n ddl.Name, r source.Result, err error) {
+		names = slices.DeleteFunc(names, func(n tablename.Name) bool { return !wanted(n) })
+		err = s.QueryTables(ctx, names, selectAnyRow, func(n tablename.Name, r source.Result, err error) {
 			if err == nil && r.Rows() == 0 {
 				empty = append(empty, n)
 			}
@@ -96,13 +97,13 @@ func (c *Connector) findTemplates(ctx context.Context, h *schema.History) {
 }
 
 // TablesWithRows returns those of some tables that have rows, or that exist and cannot be read.
-func (c *Connector) TablesWithRows(ctx context.Context, tables []ddl.Name) (found []ddl.Name, err error) {
+func (c *Connector) TablesWithRows(ctx context.Context, tables []tablename.Name) (found []tablename.Name, err error) {
 	s, _, err := c.servers.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
-	err = s.QueryTables(ctx, tables, selectAnyRow, func(n ddl.Name, r source.Result, err error) {
+	err = s.QueryTables(ctx, tables, selectAnyRow, func(n tablename.Name, r source.Result, err error) {
 		gone := source.ErrorCode(err) == mysql.ER_NO_SUCH_TABLE || source.ErrorCode(err) == mysql.ER_BAD_DB_ERROR
 		if !gone && (err != nil || r.Rows() > 0) {
 			found = append(found, n)
@@ -111,16 +112,18 @@ func (c *Connector) TablesWithRows(ctx context.Context, tables []ddl.Name) (foun
 	return found, err
 }
 
-func selectAnyRow(n ddl.Name) string { return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 1" }
+func selectAnyRow(n tablename.Name) string {
+	return "SELECT 1 FROM " + n.Quoted() + " LIMIT 1"
+}
 
 // tableNames lists all tables that the account can see, as the schema history names them.
-func tableNames(ctx context.Context, s *source.SQLSession, sv *source.Server) (names []ddl.Name, err error) {
+func tableNames(ctx context.Context, s *source.SQLSession, sv *source.Server) (names []tablename.Name, err error) {
 	all, err := s.TableNames(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for database, table := range all {
-		names = append(names, sv.Dialect().Fold(ddl.Name{Schema: database, Table: table}))
+		names = append(names, sv.Dialect().Fold(tablename.Name{Schema: database, Table: table}))
 	}
 	return names, nil
 }

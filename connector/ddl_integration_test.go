@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -312,7 +313,7 @@ func TestStatementsFollowed(t *testing.T) {
 			// What the server shows after each statement, and the statements as logged.
 			type step struct {
 				said    string
-				present map[ddl.Name]*ddl.Table
+				present map[tablename.Name]*ddl.Table
 				loose   bool
 			}
 			var steps []step
@@ -352,7 +353,7 @@ func TestStatementsFollowed(t *testing.T) {
 				t.Fatal(err)
 			}
 			known := followed{db: db, m: base}
-			n, loose := 0, map[ddl.Name]bool{}
+			n, loose := 0, map[tablename.Name]bool{}
 			look := &schemaSource{ctx: ctx, r: &reader{c: c, id: c.dumps.Identity(7)}, cat: cat, sv: sv, addr: s.Addr, charsets: charsets}
 			srv := sv.Dialect()
 			err = look.Scan(from.Position, end, func(logged *binlog.Statement) {
@@ -374,7 +375,7 @@ func TestStatementsFollowed(t *testing.T) {
 				if !strings.Contains(st.Text, fmt.Sprintf("mark%d", n)) {
 					return
 				}
-				for _, name := range slices.SortedFunc(maps.Keys(merge(known.m, steps[n].present)), func(a, b ddl.Name) int { return strings.Compare(a.Table, b.Table) }) {
+				for _, name := range slices.SortedFunc(maps.Keys(merge(known.m, steps[n].present)), func(a, b tablename.Name) int { return strings.Compare(a.Table, b.Table) }) {
 					want, there := steps[n].present[name]
 					got, have := known.m[name]
 					switch {
@@ -406,8 +407,8 @@ func TestStatementsFollowed(t *testing.T) {
 	}
 }
 
-func merge(a, b map[ddl.Name]*ddl.Table) map[ddl.Name]bool {
-	m := map[ddl.Name]bool{}
+func merge(a, b map[tablename.Name]*ddl.Table) map[tablename.Name]bool {
+	m := map[tablename.Name]bool{}
 	for n := range a {
 		m[n] = true
 	}
@@ -420,10 +421,10 @@ func merge(a, b map[ddl.Name]*ddl.Table) map[ddl.Name]bool {
 // followed is what has been made of the statements so far.
 type followed struct {
 	db string
-	m  map[ddl.Name]*ddl.Table
+	m  map[tablename.Name]*ddl.Table
 }
 
-func (f followed) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
+func (f followed) Lookup(n tablename.Name) (ddl.State, *ddl.Table) {
 	t, ok := f.m[n]
 	switch {
 	case !ok:
@@ -434,7 +435,7 @@ func (f followed) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
 	return ddl.Known, t
 }
 
-func (f followed) Names(schema string) (out []ddl.Name) {
+func (f followed) Names(schema string) (out []tablename.Name) {
 	for n := range f.m {
 		if n.Table != "" && (schema == "" || n.Schema == schema) {
 			out = append(out, n)

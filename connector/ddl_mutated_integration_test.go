@@ -13,6 +13,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/mutate"
 )
@@ -56,7 +57,7 @@ type ddlBench struct {
 	conn    *client.Conn
 	mutator *mutate.Mutator
 	server  ddl.Server
-	read    func() map[ddl.Name]*ddl.Table // the definitions in scratch
+	read    func() map[tablename.Name]*ddl.Table // the definitions in scratch
 
 	accepted, unknown int
 }
@@ -75,7 +76,7 @@ func newDDLBench(t *testing.T, kind string, m *mutate.Mutator) *ddlBench {
 	catalog := c.defs.Catalog(t.Context(), s.Addr, sv)
 	b := &ddlBench{t: t, conn: s.Connect(""), mutator: m, server: sv.Dialect()}
 	t.Cleanup(func() { catalog.Close(); session.Close(); _ = b.conn.Close() })
-	b.read = func() map[ddl.Name]*ddl.Table {
+	b.read = func() map[tablename.Name]*ddl.Table {
 		all, err := catalog.Read(session, func(schema string) bool { return schema == "scratch" }, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -117,7 +118,7 @@ func (b *ddlBench) tryMutations(original string) {
 	}
 }
 
-func (b *ddlBench) compare(statement string, before map[ddl.Name]*ddl.Table) {
+func (b *ddlBench) compare(statement string, before map[tablename.Name]*ddl.Table) {
 	derived, actual := maps.Clone(before), b.read()
 	st := &ddl.Statement{Text: statement, Schema: "scratch", SQLMode: strictAllTables, Connection: "utf8mb4"}
 	for _, c := range ddl.Apply(st, b.server, followed{m: before}) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
@@ -12,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/position"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // definitions reads the current definitions and foreign keys of captured tables. It is safe
@@ -35,7 +35,7 @@ func (defs *definitions) Catalog(ctx context.Context, addr string, sv *source.Se
 		End: func(ctx context.Context, s *source.SQLSession) (event.Position, error) {
 			return defs.positions.On(s, sv).ExactEnd(ctx)
 		},
-		Narrowed: func(n ddl.Name) bool { return defs.narrows(sv.Table(n)) }, OnGenerated: defs.opt.History.ShowGenerated,
+		Narrowed: func(n tablename.Name) bool { return defs.narrows(sv.Table(n)) }, OnGenerated: defs.opt.History.ShowGenerated,
 	}
 	if sv.Vars["binlog_row_metadata"] != "FULL" || defs.opt.takesSnapshots() { // otherwise the binlog has the values
 		o.Warned = &defs.enumWarnings

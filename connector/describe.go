@@ -8,11 +8,12 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Description is the current definition of a table.
 type Description struct {
-	TableName
+	tablename.Ref
 	Definition *event.Table // as its rows have it
 	UniqueKeys [][]string   // the columns of its primary key and its unique keys
 	Err        error        // why it has no Definition
@@ -20,7 +21,7 @@ type Description struct {
 
 // Describe calls visit for each of the tables, which are grouped by database. It reads no
 // rows, and asks the source per database.
-func (c *Connector) Describe(ctx context.Context, tables []TableName, visit func(Description)) error {
+func (c *Connector) Describe(ctx context.Context, tables []tablename.Ref, visit func(Description)) error {
 	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return err
@@ -36,7 +37,7 @@ func (c *Connector) Describe(ctx context.Context, tables []TableName, visit func
 		return err
 	}
 	catalog := c.defs.Catalog(ctx, s.Address, sv)
-	var database map[ddl.Name]*ddl.Table
+	var database map[tablename.Name]*ddl.Table
 	for i, name := range tables {
 		if i == 0 || name.Schema != tables[i-1].Schema {
 			database, err = catalog.Read(s, func(schema string) bool { return schema == name.Schema }, nil)
@@ -44,8 +45,8 @@ func (c *Connector) Describe(ctx context.Context, tables []TableName, visit func
 				return err
 			}
 		}
-		d := Description{TableName: name}
-		d.Err = c.defs.describe(&d, database[sv.Dialect().Fold(name.ddl())], sv, options)
+		d := Description{Ref: name}
+		d.Err = c.defs.describe(&d, database[sv.Dialect().Fold(name.Name)], sv, options)
 		visit(d)
 	}
 	return nil
@@ -61,15 +62,15 @@ func (defs *definitions) describe(d *Description, def *ddl.Table, sv *source.Ser
 	for _, i := range promoted {
 		logged.Unique = append(logged.Unique, def.Columns[i].Name)
 	}
-	captured, err := defs.capturedColumns(sv, d.ddl(), def)
+	captured, err := defs.capturedColumns(sv, d.Name, def)
 	if err != nil {
 		return err
 	}
-	t, err := schema.Present(d.ddl(), captured, options, logged)
+	t, err := schema.Present(d.Name, captured, options, logged)
 	if err != nil {
 		return err
 	}
-	t.Lineage = defs.tableNamed(sv, d.ddl()).Lineage
+	t.Lineage = defs.tableNamed(sv, d.Name).Lineage
 	d.Definition = t
 	d.UniqueKeys = uniqueKeysOf(t, def)
 	return t.Compile()

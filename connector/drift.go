@@ -5,11 +5,11 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func (c *Connector) recordDrift(d event.Drift) {
@@ -29,17 +29,17 @@ func (defs *definitions) observeStatement(e *event.Event, history *schema.Histor
 		defs.opt.Drift.Record(d)
 	}
 	for _, t := range defs.foreignKeys.Obscured(s, e.Raw) {
-		if canDrift(tables, t.Schema, t.Table) {
-			defs.opt.Drift.Record(event.Drift{Schema: t.Schema, Table: t.Table, Caseless: s.Caseless, Cause: event.DriftAlter, Detail: "a change of foreign keys"})
+		if canDrift(tables, t) {
+			defs.opt.Drift.Record(event.NewDrift(t.WithCaseless(s.Caseless), event.DriftAlter, "a change of foreign keys"))
 		}
 	}
 	for _, d := range statementDrift(s, tables) {
 		switch {
 		case d.Cause == event.DriftRename:
-			d.Refreshed = view.Refreshed(ddl.Name{Schema: d.Schema, Table: d.Table})
+			d.Refreshed = view.Refreshed(d.Ref().Name)
 		case d.Cause != event.DriftDrop, d.RepairOnly && d.Table != "": // a replaced table has a current definition
 		case d.Table != "":
-			d.Definition = formerDefinition(history, ddl.Name{Schema: d.Schema, Table: d.Table})
+			d.Definition = formerDefinition(history, d.Ref().Name)
 		default:
 			d.Tables = tableDrops(history, d, tables)
 		}
@@ -48,7 +48,7 @@ func (defs *definitions) observeStatement(e *event.Event, history *schema.Histor
 }
 
 // formerDefinition returns event.Drift.Definition for a dropped table.
-func formerDefinition(history *schema.History, name ddl.Name) string {
+func formerDefinition(history *schema.History, name tablename.Name) string {
 	former := history.Former(name)
 	if former == nil {
 		return ""
@@ -64,7 +64,7 @@ func tableDrops(history *schema.History, database event.Drift, captured *tablefi
 		all = []event.Drift{} // the list is complete, even if it is empty
 	}
 	for _, name := range names {
-		if !canDrift(captured, name.Schema, name.Table) {
+		if !canDrift(captured, name) {
 			continue
 		}
 		table := database
@@ -78,62 +78,64 @@ func tableDrops(history *schema.History, database event.Drift, captured *tablefi
 
 // canDrift reports whether a table, or for "" a database, is captured and is not the
 // working copy of an online schema change.
-func canDrift(captured *tablefilter.Filter, schema, table string) bool {
-	if table == "" {
-		return captured.MatchSchema(schema)
+func canDrift(captured *tablefilter.Filter, name tablename.Name) bool {
+	if name.Table == "" {
+		return captured.MatchSchema(name.Schema)
 	}
-	return captured.Match(schema, table) && toolcopy.Originals(table) == nil
+	return captured.MatchName(name) && toolcopy.Originals(name.Table) == nil
 }
 
 // statementDrift returns an event for each table whose rows or keys a statement may have changed.
 func statementDrift(s *event.Statement, captured *tablefilter.Filter) (all []event.Drift) {
-	add := func(schema, table string, cause event.DriftCause, detail string) {
-		if canDrift(captured, schema, table) {
-			all = append(all, event.Drift{Schema: schema, Table: table, Caseless: s.Caseless, Cause: cause, Detail: detail})
+	add := func(name tablename.Name, cause event.DriftCause, detail string) {
+		if canDrift(captured, name) {
+			all = append(all, event.NewDrift(name.WithCaseless(s.Caseless), cause, detail))
 		}
 	}
 	for _, n := range s.Repaired {
-		add(n.Schema, n.Name, event.DriftAlter, "REPAIR TABLE")
+		add(n, event.DriftAlter, "REPAIR TABLE")
 	}
 	for _, t := range s.Defined { // these include all tables that an unreadable statement mentions
 		if !s.Whole && t.After == nil {
-			add(t.Schema, t.Name, event.DriftAlter, "a statement that could not be read")
+			add(t.Name, event.DriftAlter, "a statement that could not be read")
 		}
 	}
 	for _, c := range s.Changes {
+		name := c.Target()
 		switch {
-		case c.Replaces && c.Object != event.ObjectTemporary && canDrift(captured, c.Schema, c.Name):
-			add(c.Schema, c.Name, event.DriftDrop, "CREATE OR REPLACE")
+		case c.Replaces && c.Object != event.ObjectTemporary && canDrift(captured, name):
+			add(name, event.DriftDrop, "CREATE OR REPLACE")
 			all[len(all)-1].RepairOnly = true
 		case c.Object == event.ObjectDatabase && c.Action == event.ActionDrop:
-			add(c.Schema, "", event.DriftDrop, "DROP DATABASE")
+			add(tablename.Name{Schema: c.Schema}, event.DriftDrop, "DROP DATABASE")
 		case c.Object != event.ObjectTable:
 		case c.Action == event.ActionTruncate:
-			add(c.Schema, c.Name, event.DriftTruncate, "TRUNCATE TABLE")
+			add(name, event.DriftTruncate, "TRUNCATE TABLE")
 		case c.Action == event.ActionDrop:
-			add(c.Schema, c.Name, event.DriftDrop, "DROP TABLE")
-		case c.Action == event.ActionRename && slices.Contains(toolcopy.Originals(c.Old.Name), c.Name):
-			add(c.Schema, c.Name, event.DriftAlter, "an online schema change")
-		case c.Action == event.ActionRename && c.Old != event.Name{Schema: c.Schema, Name: c.Name}:
-			if add(c.Schema, c.Name, event.DriftRename, "renamed from "+c.Old.Schema+"."+c.Old.Name); canDrift(captured, c.Schema, c.Name) {
+			add(name, event.DriftDrop, "DROP TABLE")
+		case c.Action == event.ActionRename && slices.Contains(toolcopy.Originals(c.Old.Table), c.Name):
+			add(name, event.DriftAlter, "an online schema change")
+		case c.Action == event.ActionRename && c.Old != name:
+			add(name, event.DriftRename, "renamed from "+c.Old.String())
+			if canDrift(captured, name) {
 				all[len(all)-1].From = c.Old
 			}
 			replaced := slices.ContainsFunc(s.Changes, func(other event.Change) bool {
-				return other.Action == event.ActionRename && other.Schema == c.Old.Schema && other.Name == c.Old.Name
+				return other.Action == event.ActionRename && other.Target() == c.Old
 			})
-			if !replaced && !slices.Contains(toolcopy.Originals(c.Name), c.Old.Name) {
-				add(c.Old.Schema, c.Old.Name, event.DriftDrop, "renamed to "+c.Schema+"."+c.Name)
+			if !replaced && !slices.Contains(toolcopy.Originals(c.Name), c.Old.Table) {
+				add(c.Old, event.DriftDrop, "renamed to "+name.String())
 			}
 		case c.Purged:
-			add(c.Schema, c.Name, event.DriftPartitionDrop, "a partition was dropped or truncated")
+			add(name, event.DriftPartitionDrop, "a partition was dropped or truncated")
 		case c.Moved:
-			add(c.Schema, c.Name, event.DriftExchange, "a partition or tablespace was moved")
-			if canDrift(captured, c.Schema, c.Name) {
+			add(name, event.DriftExchange, "a partition or tablespace was moved")
+			if canDrift(captured, name) {
 				all[len(all)-1].Swapped = exchangesPartition(s)
 			}
 		case c.Action == event.ActionAlter && !keepsRows(s, &c):
-			add(c.Schema, c.Name, event.DriftAlter, "ALTER TABLE")
-			if canDrift(captured, c.Schema, c.Name) {
+			add(name, event.DriftAlter, "ALTER TABLE")
+			if canDrift(captured, name) {
 				all[len(all)-1].Columns = addedColumns(s, &c)
 			}
 		}
@@ -157,13 +159,13 @@ func keepsRows(s *event.Statement, c *event.Change) bool {
 	if !s.Whole || c.Impact == event.ImpactUnknown {
 		return false
 	}
-	before, after := s.Definition(c.Schema, c.Name)
+	before, after := s.Definition(c.Target())
 	return c.Impact == event.ImpactNone || before.SameRows(after)
 }
 
 // addedColumns returns event.Drift.Columns for an altered table.
 func addedColumns(s *event.Statement, c *event.Change) (added []string) {
-	before, after := s.Definition(c.Schema, c.Name)
+	before, after := s.Definition(c.Target())
 	if !s.Whole || before == nil || after == nil || !slices.Equal(before.PrimaryKey(), after.PrimaryKey()) {
 		return nil
 	}

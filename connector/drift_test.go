@@ -35,7 +35,7 @@ func TestStatementDrift(t *testing.T) {
 		{"CREATE OR REPLACE TABLE other.t (a INT)", nil, nil, ""},
 	} {
 		s := ddl.Describe(&ddl.Statement{Text: c.sql, Schema: "shop"}, ddl.Server{MariaDB: true, Version: 101106})
-		s.Defined = []event.Defined{{Schema: "shop", Name: "t", Before: c.before, After: c.after}}
+		s.Defined = []event.Defined{{Schema: "shop", Table: "t", Before: c.before, After: c.after}}
 		var got []string
 		for _, d := range statementDrift(s, captured) {
 			if got = append(got, d.Table, string(d.Cause)); d.RepairOnly {
@@ -61,7 +61,7 @@ func TestAddedColumns(t *testing.T) {
 		"as part of a key": {[]event.DefinedColumn{id, name, {Name: "added", Key: 2}}, ""},
 	} {
 		s := &event.Statement{Whole: true}
-		s.Defined = []event.Defined{{Name: "t", Before: &event.Definition{Columns: []event.DefinedColumn{id, name}}, After: &event.Definition{Columns: c.after}}}
+		s.Defined = []event.Defined{{Table: "t", Before: &event.Definition{Columns: []event.DefinedColumn{id, name}}, After: &event.Definition{Columns: c.after}}}
 		if got := strings.Join(addedColumns(s, &event.Change{Name: "t"}), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", what, got, c.want)
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -31,7 +31,7 @@ func TestAmbiguousEnumValues(t *testing.T) {
 			defer session.Close()
 			sv.Vars["binlog_row_metadata"] = "MINIMAL"
 			k := c.defs.Catalog(t.Context(), s.Addr, sv)
-			name := sv.Dialect().Fold(ddl.Name{Schema: db, Table: "t"})
+			name := sv.Dialect().Fold(tablename.Name{Schema: db, Table: "t"})
 			for range 2 {
 				all, err := k.Read(session, func(schema string) bool { return schema == db }, nil)
 				if err != nil {

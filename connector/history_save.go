@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // historySaveInterval is how often the schema history's position is saved. It
@@ -78,7 +78,7 @@ func (r *reader) saveHistory(ctx context.Context) error {
 		read = r.last
 	}
 	err := r.history.Save(ctx, read)
-	if passes, _ := r.history.PassesOver(ddl.Name{}); r.full && !passes && errors.Is(err, schema.ErrTooLarge) {
+	if passes, _ := r.history.PassesOver(tablename.Name{}); r.full && !passes && errors.Is(err, schema.ErrTooLarge) {
 		r.c.log.Warn("schema history is too large; no longer saving it", "hint", "definitions are looked up again after a restart; narrow tables to keep the history",
 			"error", err)
 		r.history.Detach()

@@ -4,15 +4,15 @@ import (
 	"context"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // tableNamed returns a current table that has only its name and lineage. The
 // history must be loaded.
-func (defs *definitions) tableNamed(sv *source.Server, n ddl.Name) *event.Table {
+func (defs *definitions) tableNamed(sv *source.Server, n tablename.Name) *event.Table {
 	t := sv.Table(n)
 	t.Lineage = defs.opt.History.Lineage(sv.Dialect().Fold(n))
 	return t
@@ -29,7 +29,7 @@ type chunkTables struct {
 }
 
 func (c *chunkTables) withLineage(t *event.Table) (*event.Table, error) {
-	lineage := c.view.Lineage(ddl.Name{Schema: t.Schema, Table: t.Name})
+	lineage := c.view.Lineage(t.TableName())
 	if known := c.tables[t]; known != nil && known.Lineage == lineage {
 		return known, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/link"
 )
@@ -120,13 +121,13 @@ func TestRulesAreReadOnlyForDescendants(t *testing.T) {
 
 func TestCheckAsksPerDatabase(t *testing.T) {
 	forLookupKinds(t, func(t *testing.T, w *lookupWorld) {
-		var tables []TableName
+		var tables []tablename.Ref
 		roundTrips := func(children int) int {
 			for len(tables) < children {
 				name := fmt.Sprint("t;", len(tables))
 				w.exec("CREATE TABLE `" + name + "` (a INT NOT NULL UNIQUE, b INT NOT NULL UNIQUE, at TIMESTAMP NOT NULL DEFAULT '2001-02-03 04:05:06', " +
 					"FOREIGN KEY (a) REFERENCES top (id) ON DELETE CASCADE)")
-				tables = append(tables, TableName{Schema: w.db, Table: name})
+				tables = append(tables, tablename.Ref{Schema: w.db, Table: name})
 			}
 			c := w.connector()
 			w.link.Reset()
@@ -153,9 +154,9 @@ func TestCheckAsksPerDatabase(t *testing.T) {
 	})
 }
 
-func lastDefinition(t *testing.T, c *Connector, tables []TableName, rows int) (parts []any) {
+func lastDefinition(t *testing.T, c *Connector, tables []tablename.Ref, rows int) (parts []any) {
 	t.Helper()
-	err := c.Sample(t.Context(), tables, rows, func(_ TableName, e *event.Event, err error) error {
+	err := c.Sample(t.Context(), tables, rows, func(_ tablename.Ref, e *event.Event, err error) error {
 		if err == nil {
 			parts = []any{e.Table.Name, e.Table.Columns, e.Table.Key, e.Table.UniqueKey}
 		}
@@ -169,7 +170,7 @@ func lastDefinition(t *testing.T, c *Connector, tables []TableName, rows int) (p
 
 func TestDescribingATableListsOnlyItsDatabase(t *testing.T) {
 	w := newLookupWorld(t, "mysql")
-	lastDefinition(t, w.connector(), []TableName{{Schema: w.db, Table: "top"}}, 1)
+	lastDefinition(t, w.connector(), []tablename.Ref{{Schema: w.db, Table: "top"}}, 1)
 	commands := slices.DeleteFunc(w.link.Traffic().Commands, func(c string) bool { return !strings.Contains(c, "SCHEMATA") })
 	if len(commands) != 1 {
 		t.Fatalf("queries: %q", commands)
@@ -266,7 +267,7 @@ func TestShadowedGrantIsNamed(t *testing.T) {
 		w.exec("REVOKE SELECT ON "+w.db+".* FROM "+w.account, "GRANT LOCK TABLES ON "+exact+" TO "+w.account, "GRANT SELECT ON `"+w.db+"%`.* TO "+w.account)
 		c := w.connector()
 		for _, want := range []int{1, 0} {
-			if tables, err := c.Unreadable(t.Context(), []TableName{{Schema: w.db, Table: "top"}}); len(tables) != want || err != nil {
+			if tables, err := c.Unreadable(t.Context(), []tablename.Ref{{Schema: w.db, Table: "top"}}); len(tables) != want || err != nil {
 				t.Errorf("want %d unreadable tables: %v, %v", want, tables, err)
 			}
 			found := fmt.Sprint(c.CheckSnapshots(t.Context(), c.opt.Tables))

@@ -5,9 +5,9 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Missing returns the patterns that match no visible table, whether it is captured or not. The
@@ -34,7 +34,7 @@ func (c *Connector) Missing(ctx context.Context, patterns []string) (absent map[
 			absent[pattern] = true
 			continue
 		}
-		_, err := s.Query(ctx, "SELECT 1 FROM "+source.QuoteTable(ddl.Name{Schema: schema, Table: table})+" LIMIT 0")
+		_, err := s.Query(ctx, "SELECT 1 FROM "+tablename.Name{Schema: schema, Table: table}.Quoted()+" LIMIT 0")
 		code := source.ErrorCode(err)
 		if err != nil && code == 0 {
 			return nil, err

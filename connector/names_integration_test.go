@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -388,7 +388,7 @@ func TestNamelessStops(t *testing.T) {
 			if err := readError(t, with(h, db+".*"), from); errcode.Of(err) != errcode.SchemaMismatch || !strings.Contains(err.Error(), "current columns match") {
 				t.Error(err)
 			}
-			if !h.Forget(ddl.Name{Schema: db, Table: "kept"}) {
+			if !h.Forget(tablename.Name{Schema: db, Table: "kept"}) {
 				t.Error("the table is not known")
 			}
 			if got := rowLines(t, readUntil(t, with(h, db+".*"), from, markerIn(db, "m3"))); strings.Join(got, "; ") != "i kept: a=1 b=2 c=3" {

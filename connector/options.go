@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/removal"
 )
 
@@ -106,7 +107,7 @@ type Env struct {
 
 	// HeldBack, if set, matches the tables that none of these subscriptions, or without any of all,
 	// would get. Their snapshots do not read them.
-	HeldBack func(clients []string) func(TableName) bool
+	HeldBack func(clients []string) func(tablename.Ref) bool
 
 	// Recipients, if set, may withhold some tables of a snapshot from some of its recipients.
 	// A nil result withholds none.
@@ -168,4 +169,4 @@ func (o *Options) takesSnapshots() bool { return o.Snapshots != nil && o.Reader 
 
 // RecipientsOf returns the subscriptions that get a table of a snapshot, or none for all. ok is
 // false if nobody does.
-type RecipientsOf func(TableName) (clients []string, ok bool)
+type RecipientsOf func(tablename.Ref) (clients []string, ok bool)

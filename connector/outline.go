@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
@@ -18,7 +19,7 @@ type Outline struct {
 
 // Outlines calls visit for the given tables, or without any for all tables. It
 // skips those that are not captured or do not exist.
-func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func(Outline)) error {
+func (c *Connector) Outlines(ctx context.Context, tables []tablename.Ref, visit func(Outline)) error {
 	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return err
@@ -45,7 +46,7 @@ func (n *schemaSource) listGenerated() error {
 
 // UnloggedColumns returns, by table, the generated columns that the source leaves out of updates
 // and deletes, as MariaDB 11.8 does. It selects tables like [Connector.Outlines].
-func (c *Connector) UnloggedColumns(ctx context.Context, tables []TableName) (map[event.Name][]string, error) {
+func (c *Connector) UnloggedColumns(ctx context.Context, tables []tablename.Ref) (map[tablename.Name][]string, error) {
 	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return nil, err
@@ -54,9 +55,9 @@ func (c *Connector) UnloggedColumns(ctx context.Context, tables []TableName) (ma
 	if !sv.MariaDB || sv.Dialect().Version < generated.OmittedSince {
 		return nil, nil
 	}
-	unlogged := map[event.Name][]string{}
+	unlogged := map[tablename.Name][]string{}
 	err = c.outlines(ctx, s, sv, tables, func(t *event.Table, computed ddl.Generated) {
-		name := event.Name{Schema: t.Schema, Name: t.Name}
+		name := t.TableName()
 		for i := range t.Columns {
 			column := t.Columns[i].Name
 			if _, found := computed[strings.ToLower(column)]; found {
@@ -70,7 +71,7 @@ func (c *Connector) UnloggedColumns(ctx context.Context, tables []TableName) (ma
 // outlineVisitor gets a table, and its generated columns.
 type outlineVisitor func(t *event.Table, computed ddl.Generated)
 
-func (c *Connector) outlines(ctx context.Context, s *source.SQLSession, sv *source.Server, tables []TableName, visit outlineVisitor) error {
+func (c *Connector) outlines(ctx context.Context, s *source.SQLSession, sv *source.Server, tables []tablename.Ref, visit outlineVisitor) error {
 	s.Timeout = source.CatalogTimeout
 	if err := c.opt.History.Load(ctx); err != nil {
 		return err
@@ -81,11 +82,11 @@ func (c *Connector) outlines(ctx context.Context, s *source.SQLSession, sv *sour
 			return err
 		}
 		for _, database := range databases {
-			tables = append(tables, TableName{Schema: database})
+			tables = append(tables, tablename.Ref{Schema: database})
 		}
 	}
 	for _, t := range tables {
-		if err := c.defs.readOutlines(ctx, s, sv, ddl.Name{Schema: t.Schema, Table: t.Table}, visit); err != nil {
+		if err := c.defs.readOutlines(ctx, s, sv, t.Name, visit); err != nil {
 			return err
 		}
 	}
@@ -93,7 +94,7 @@ func (c *Connector) outlines(ctx context.Context, s *source.SQLSession, sv *sour
 }
 
 // readOutlines reads one table, or a database if the name has no table.
-func (defs *definitions) readOutlines(ctx context.Context, s *source.SQLSession, sv *source.Server, n ddl.Name, visit outlineVisitor) error {
+func (defs *definitions) readOutlines(ctx context.Context, s *source.SQLSession, sv *source.Server, n tablename.Name, visit outlineVisitor) error {
 	where := " WHERE TABLE_SCHEMA=" + source.Literal(n.Schema)
 	if n.Table != "" {
 		where += " AND TABLE_NAME=" + source.Literal(n.Table)
@@ -121,9 +122,9 @@ func (defs *definitions) readOutlines(ctx context.Context, s *source.SQLSession,
 			shown = append(shown, ddl.ShownColumn{Name: name, Generation: r.Owned(row, 2), Default: r.Owned(row, 3), Extra: r.Text(row, 4)})
 		}
 		computed := ddl.ShownGenerated(shown, sv.Dialect())
-		defs.opt.History.ShowGenerated(sv.Dialect().Fold(ddl.Name{Schema: n.Schema, Table: table}), computed)
+		defs.opt.History.ShowGenerated(sv.Dialect().Fold(tablename.Name{Schema: n.Schema, Table: table}), computed)
 		if wanted[table] {
-			t := defs.tableNamed(sv, ddl.Name{Schema: n.Schema, Table: table})
+			t := defs.tableNamed(sv, tablename.Name{Schema: n.Schema, Table: table})
 			t.Columns = columns
 			visit(t, computed)
 		}

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // DeclaredPeriods returns the captured tables whose rows depend on system_versioned: current. That
 // includes dropped tables that the schema history still has. It waits for a source that is down.
-func (c *Connector) DeclaredPeriods(ctx context.Context) (tables []TableName, err error) {
+func (c *Connector) DeclaredPeriods(ctx context.Context) (tables []tablename.Ref, err error) {
 	if err := c.opt.History.Load(ctx); err != nil {
 		return nil, err
 	}
@@ -24,8 +24,8 @@ func (c *Connector) DeclaredPeriods(ctx context.Context) (tables []TableName, er
 		s.Timeout = source.CatalogTimeout
 		current, err := c.listDeclaredPeriods(ctx, s, sv)
 		for _, n := range slices.Concat(current, c.opt.History.DeclaredPeriods()) {
-			name := TableName{n.Schema, n.Table, sv.Caseless()}
-			if c.opt.tables(sv).Match(n.Schema, n.Table) && !slices.Contains(tables, name) {
+			name := n.WithCaseless(sv.Caseless())
+			if c.opt.tables(sv).MatchName(n) && !slices.Contains(tables, name) {
 				tables = append(tables, name)
 			}
 		}
@@ -34,7 +34,7 @@ func (c *Connector) DeclaredPeriods(ctx context.Context) (tables []TableName, er
 	return tables, err
 }
 
-func (c *Connector) listDeclaredPeriods(ctx context.Context, s *source.SQLSession, sv *source.Server) (names []ddl.Name, err error) {
+func (c *Connector) listDeclaredPeriods(ctx context.Context, s *source.SQLSession, sv *source.Server) (names []tablename.Name, err error) {
 	const otherNames = " AND DATA_TYPE='timestamp' AND (GENERATION_EXPRESSION='ROW START' AND BINARY COLUMN_NAME<>'row_start'" +
 		" OR GENERATION_EXPRESSION='ROW END' AND BINARY COLUMN_NAME<>'row_end')"
 	databases, err := s.CapturedDatabases(ctx, sv, c.opt.tables(sv))
@@ -43,7 +43,7 @@ func (c *Connector) listDeclaredPeriods(ctx context.Context, s *source.SQLSessio
 	}
 	for _, database := range databases {
 		err := s.Each(ctx, "SELECT DISTINCT TABLE_NAME FROM information_schema.COLUMNS WHERE TABLE_SCHEMA="+source.Literal(database)+otherNames, func(table string) bool {
-			names = append(names, ddl.Name{Schema: database, Table: strings.Clone(table)})
+			names = append(names, tablename.Name{Schema: database, Table: strings.Clone(table)})
 			return true
 		})
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -33,7 +34,7 @@ func TestDeclaredPeriods(t *testing.T) {
 	if got, want := strings.Join(changes, ", "), "i t: id=1 v=1, i t: id=2 v=1, u t: id=1 v=2, u t: id=2 v=2, d t: id=1 v=2"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	err := c.Sample(t.Context(), []TableName{{Schema: db, Table: "t"}}, 10, func(_ TableName, e *event.Event, err error) error {
+	err := c.Sample(t.Context(), []tablename.Ref{{Schema: db, Table: "t"}}, 10, func(_ tablename.Ref, e *event.Event, err error) error {
 		if err == nil && (e.Rows != 1 || len(e.Table.Key) != 1) {
 			t.Errorf("a snapshot has %d rows with key %v", e.Rows, e.Table.Key)
 		}

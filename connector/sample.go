@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Sample reads the definition and up to limit rows of each table, without the
@@ -18,10 +19,10 @@ import (
 // reason why the table cannot be read. An error from visit ends it.
 //
 // With a limit of 0, adjacent tables of one database are read together.
-func (c *Connector) Sample(ctx context.Context, tables []TableName, limit int, visit func(TableName, *event.Event, error) error) error {
+func (c *Connector) Sample(ctx context.Context, tables []tablename.Ref, limit int, visit func(tablename.Ref, *event.Event, error) error) error {
 	reader := c.NewTableReader()
 	defer reader.Close()
-	sample := func(name TableName) error {
+	sample := func(name tablename.Ref) error {
 		e, err := reader.sample(ctx, name, limit, reader.r.Sample)
 		canceled := err != nil && ctx.Err() != nil
 		if canceled || errors.Is(err, tableread.ErrConnect) {
@@ -42,7 +43,7 @@ func (c *Connector) Sample(ctx context.Context, tables []TableName, limit int, v
 
 // describeAll is Sample without rows. It calls open for each table of which
 // information_schema may not show everything.
-func (c *Connector) describeAll(ctx context.Context, tables []TableName, visit func(TableName, *event.Event, error) error, open func(TableName) error) error {
+func (c *Connector) describeAll(ctx context.Context, tables []tablename.Ref, visit func(tablename.Ref, *event.Event, error) error, open func(tablename.Ref) error) error {
 	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", tableread.ErrConnect, err)
@@ -54,7 +55,7 @@ func (c *Connector) describeAll(ctx context.Context, tables []TableName, visit f
 		return err
 	}
 	session := &tableSession{c: c, s: s, sv: sv}
-	names := ddlNames(tables)
+	names := namesOf(tables)
 	return c.defs.Catalog(ctx, s.Address, sv).Each(s, names, func(i int, def *ddl.Table) error {
 		if def == nil || !privileges.CanReadTable(sv, names[i]) {
 			return open(tables[i])

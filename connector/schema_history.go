@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // view returns the schema history at the reader's start position.
@@ -26,7 +27,7 @@ func (n *schemaSource) view() (*schema.View, error) {
 		if err := kept.Load(n.ctx); err != nil {
 			return nil, r.c.diag.StopOf(err)
 		}
-		if skipped, _ := kept.PassesOver(ddl.Name{}); skipped {
+		if skipped, _ := kept.PassesOver(tablename.Name{}); skipped {
 			return nil, &StopError{
 				Destination: r.c.opt.Config.Name, Code: errcode.SchemaSkipConflict,
 				Problem: "the schema history records rows skipped by on_table_error, and schema: log would ignore that record",
@@ -57,15 +58,15 @@ func (n *schemaSource) view() (*schema.View, error) {
 func (n *schemaSource) recordDifferences(v *schema.View) {
 	tables := n.r.c.opt.tables(n.sv)
 	for _, t := range v.Differing() {
-		if canDrift(tables, t.Schema, t.Table) {
-			n.r.c.recordDrift(event.Drift{Schema: t.Schema, Table: t.Table, Caseless: n.sv.Caseless(), Cause: event.DriftAlter, Detail: "another definition on the new source server"})
+		if canDrift(tables, t) {
+			n.r.c.recordDrift(event.NewDrift(t.WithCaseless(n.sv.Caseless()), event.DriftAlter, "another definition on the new source server"))
 		}
 	}
 }
 
 // openHistory brings the history up to the reader's position. It calls begin if
 // the history must be built from scratch.
-func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.Position, error)) (*schema.View, error) {
+func (n *schemaSource) openHistory(begin func() (map[tablename.Name]*ddl.Table, event.Position, error)) (*schema.View, error) {
 	return n.r.history.Open(n.r.last, n.viewOptions(), schema.Opening{
 		Here: func() event.Position { return n.at }, Holds: n.holds, Gap: n.scanGap, Begin: begin, Databases: n.listDatabases,
 		Current: n.definitionsIn, Names: n.listTables, Scan: n.scan, Executed: n.executed, Previous: n.r.view,
@@ -77,7 +78,7 @@ func (n *schemaSource) viewOptions() schema.ViewOptions {
 	return schema.ViewOptions{
 		Source: n, Server: n.sv.Dialect(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
 		Lineage: r.c.opt.History, Unprotected: !r.c.opt.protectsColumns() && !r.c.opt.History.HasRowRules(),
-		Captured: func(t ddl.Name) bool { return tables.Match(t.Schema, t.Table) },
+		Captured: tables.MatchName,
 		Supplier: schema.Supplier{UUID: n.sv.UUID, Host: n.sv.Vars["hostname"] + ":" + n.sv.Vars["port"], ID: n.sv.ID},
 	}
 }
@@ -95,12 +96,12 @@ func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement
 
 // readDefinitions returns the base of a new history. Without a base, each table
 // is looked up at its first row.
-func (n *schemaSource) readDefinitions() (map[ddl.Name]*ddl.Table, event.Position, error) {
+func (n *schemaSource) readDefinitions() (map[tablename.Name]*ddl.Table, event.Position, error) {
 	return n.definitionsIn(n.scope)
 }
 
 // definitionsIn implements schema.Opening.Current.
-func (n *schemaSource) definitionsIn(scope func(string) bool) (map[ddl.Name]*ddl.Table, event.Position, error) {
+func (n *schemaSource) definitionsIn(scope func(string) bool) (map[tablename.Name]*ddl.Table, event.Position, error) {
 	r := n.r
 	if r.c.opt.Config.Schema == schema.FromLog {
 		return nil, r.last, nil
@@ -117,12 +118,12 @@ func (n *schemaSource) definitionsIn(scope func(string) bool) (map[ddl.Name]*ddl
 }
 
 // listTables implements schema.Opening.Names.
-func (n *schemaSource) listTables() (names []ddl.Name, err error) {
+func (n *schemaSource) listTables() (names []tablename.Name, err error) {
 	err = n.cat.WithSession(func(s *source.SQLSession) error {
 		names, err = tableNames(n.ctx, s, n.sv)
 		return err
 	})
-	return slices.DeleteFunc(names, func(t ddl.Name) bool { return !n.scope(t.Schema) }), err
+	return slices.DeleteFunc(names, func(t tablename.Name) bool { return !n.scope(t.Schema) }), err
 }
 
 // listDatabases implements schema.Opening.Databases.
@@ -197,7 +198,7 @@ func (r *reader) alignWithDefinitions(ctx context.Context) error {
 		r.last = at
 		r.last.GTIDs = at.GTIDs.Clone()
 	}
-	_, err = n.openHistory(func() (map[ddl.Name]*ddl.Table, event.Position, error) { return all, at, nil })
+	_, err = n.openHistory(func() (map[tablename.Name]*ddl.Table, event.Position, error) { return all, at, nil })
 	return err
 }
 
@@ -205,7 +206,7 @@ func (r *reader) alignWithDefinitions(ctx context.Context) error {
 // changes a table in a captured database that existed at the first.
 func (n *schemaSource) losesDefinition(from, to event.Position) (lost bool, err error) {
 	srv := n.sv.Dialect()
-	created := map[ddl.Name]bool{}
+	created := map[tablename.Name]bool{}
 	err = n.Scan(from, to, func(logged *binlog.Statement) {
 		st := schema.StatementOf(logged, n.charsets)
 		about := ddl.Describe(st, srv)

@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -397,14 +398,14 @@ func TestSchemaRereadsTablesAlteredDuringTheRead(t *testing.T) {
 	defer s.Close()
 	k := c.defs.Catalog(t.Context(), s.Address, sv)
 	defer k.Close()
-	busy, columns := ddl.Name{Schema: f.db, Table: "busy"}, 1
-	all, _, err := k.Tables(true, c.opt.tables(sv).MatchSchema, nil, func(_, _ event.Position, _ map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error) {
+	busy, columns := tablename.Name{Schema: f.db, Table: "busy"}, 1
+	all, _, err := k.Tables(true, c.opt.tables(sv).MatchSchema, nil, func(_, _ event.Position, _ map[tablename.Name]*ddl.Table) (map[tablename.Name]bool, error) {
 		if columns == 8 {
 			return nil, nil
 		}
 		columns++
 		f.run(fmt.Sprintf("ALTER TABLE busy ADD c%d INT", columns))
-		return map[ddl.Name]bool{busy: true}, nil
+		return map[tablename.Name]bool{busy: true}, nil
 	})
 	if err != nil || len(all) != 3 || len(all[busy].Columns) != 8 {
 		t.Errorf("got %v, %v", all, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // schemaSource connects a reader's schema history to the catalog and to binlog scans.
@@ -46,7 +47,7 @@ func (n *schemaSource) Here() (event.Position, error) {
 }
 
 // Describe implements schema.Source.
-func (n *schemaSource) Describe(t ddl.Name) (*ddl.Table, event.Position, error) {
+func (n *schemaSource) Describe(t tablename.Name) (*ddl.Table, event.Position, error) {
 	all, upto, err := n.cat.Tables(n.r.hideGTIDs, func(string) bool { return true }, &t, n.touched)
 	if source.Refused(err) {
 		return nil, upto, fmt.Errorf("%w: %w", schema.ErrNoTable, err)
@@ -65,8 +66,8 @@ func (n *schemaSource) scope(name string) bool { return n.r.c.opt.tables(n.sv).M
 // touched returns the tables and databases that statements between two
 // positions may have changed. all lists the candidates for a statement that
 // cannot be parsed.
-func (n *schemaSource) touched(from, to event.Position, all map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error) {
-	found := map[ddl.Name]bool{}
+func (n *schemaSource) touched(from, to event.Position, all map[tablename.Name]*ddl.Table) (map[tablename.Name]bool, error) {
+	found := map[tablename.Name]bool{}
 	err := n.Scan(from, to, func(st *binlog.Statement) {
 		for _, t := range ddl.Touched(schema.StatementOf(st, n.charsets), n.sv.Dialect(), catalog.NameList(all)) {
 			found[t] = true

@@ -33,7 +33,7 @@ type unreadRows struct {
 
 // take records a skipped rows event.
 func (w *unreadRows) take(u *binlog.Unread) {
-	name := u.Schema + "." + u.Table
+	name := u.String()
 	t := w.tables[name]
 	if t == nil {
 		if len(w.tables) >= maxSkipTables {
@@ -85,7 +85,7 @@ func (r *reader) unread(b *schema.Builder, caseless bool) *binlog.UnreadOptions 
 			r.c.state.update(func(s *Status) { s.Unread += int64(u.Rows) })
 		}
 		r.skipLog.take(u)
-		r.c.recordDrift(event.Drift{Schema: u.Schema, Table: u.Table, Caseless: caseless, Cause: event.DriftSkipped, Detail: "rows that cannot be decoded"})
+		r.c.recordDrift(event.NewDrift(u.WithCaseless(caseless), event.DriftSkipped, "rows that cannot be decoded"))
 	}}
 	if r.c.opt.Config.OnTableError == config.TableSkip {
 		o.Decide = b.Decide

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -89,7 +89,7 @@ func TestUnreadTables(t *testing.T) {
 			end.Position.GTIDs = second.Position.GTIDs.Clone()
 			advanceCursor(&end, first)
 			h.Advance(end.Position)
-			if !h.Forget(ddl.Name{Schema: db, Table: "drifts"}) {
+			if !h.Forget(tablename.Name{Schema: db, Table: "drifts"}) {
 				t.Error("the table is not known")
 			}
 			if err := h.Save(t.Context(), event.Position{}); err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
@@ -15,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
@@ -34,12 +34,14 @@ func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
 }
 
 // heldBack is snapshotter.Options.HeldBack.
-func (c *Connector) heldBack(clients []string, caseless bool) func(ddl.Name) bool {
+func (c *Connector) heldBack(clients []string, caseless bool) func(tablename.Name) bool {
 	if c.opt.HeldBack == nil {
-		return func(ddl.Name) bool { return false }
+		return func(tablename.Name) bool { return false }
 	}
 	matches := c.opt.HeldBack(clients)
-	return func(n ddl.Name) bool { return matches(TableName{n.Schema, n.Table, caseless}) }
+	return func(n tablename.Name) bool {
+		return matches(n.WithCaseless(caseless))
+	}
 }
 
 // recipients is snapshotter.Options.Recipients.
@@ -51,7 +53,9 @@ func (c *Connector) recipients(ctx context.Context, r *snapshot.Request, caseles
 	if of == nil {
 		return nil, err
 	}
-	return func(n ddl.Name) ([]string, bool) { return of(TableName{n.Schema, n.Table, caseless}) }, err
+	return func(n tablename.Name) ([]string, bool) {
+		return of(n.WithCaseless(caseless))
+	}, err
 }
 
 // numbering names the capture settings that ordinals depend on. It is stored.

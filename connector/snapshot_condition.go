@@ -7,12 +7,12 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // SQLMode returns the sql_mode in which the source reads snapshot conditions, or "" if
@@ -44,7 +44,7 @@ func (c *Connector) CheckCondition(ctx context.Context, table, condition string)
 		return nil
 	}
 	database, name, _ := strings.Cut(table, ".")
-	_, err = s.QueryLocking(ctx, "SELECT 1 FROM "+source.QuoteTable(ddl.Name{Schema: database, Table: name})+" WHERE ("+condition+"\n) LIMIT 0")
+	_, err = s.QueryLocking(ctx, "SELECT 1 FROM "+tablename.Name{Schema: database, Table: name}.Quoted()+" WHERE ("+condition+"\n) LIMIT 0")
 	switch source.ErrorCode(err) {
 	case mysql.ER_BAD_FIELD_ERROR, mysql.ER_PARSE_ERROR, mysql.ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT, mysql.ER_OPERAND_COLUMNS,
 		mysql.ER_NO_DB_ERROR: // a function that this version lacks

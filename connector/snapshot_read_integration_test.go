@@ -15,11 +15,11 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/client"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -44,7 +44,7 @@ func newExcerpts(t *testing.T, s *testenv.Server, change func(*Options)) *excerp
 
 func (x *excerpts) query(table string) tableread.Query {
 	return tableread.Query{
-		Table: ddl.Name{Schema: x.db, Table: table}, Rows: 7, Bytes: 1 << 20, Timeout: time.Minute,
+		Table: tablename.Name{Schema: x.db, Table: table}, Rows: 7, Bytes: 1 << 20, Timeout: time.Minute,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -21,8 +22,8 @@ func TestSnapshotRepair(t *testing.T) {
 	c := minimalConnector(t, s, db, func(o *Options) { o.Snapshots, o.ChunkRows = log, 2 })
 	reader := c.NewTableReader()
 	defer reader.Close()
-	repair := snapshot.Repair{Table: snapshot.Table{Schema: db, Name: "t"}}
-	err := reader.Scan(t.Context(), TableName{Schema: db, Table: "t"}, "v < 4", 1, func(e *event.Event) error {
+	repair := snapshot.Repair{Table: snapshot.SavedName{Schema: db, Table: "t"}}
+	err := reader.Scan(t.Context(), tablename.Ref{Schema: db, Table: "t"}, "v < 4", 1, func(e *event.Event) error {
 		repair.Layout, repair.Keys, repair.Deletes = snapshot.Layout(e.Table), append(repair.Keys, e.Raw), append(repair.Deletes, e.Raw)
 		return nil
 	})
@@ -63,7 +64,7 @@ func TestLookupOfManyIntegerKeys(t *testing.T) {
 	} {
 		write(fmt.Sprintf("CREATE TABLE `%s` (v INT, %s)", name, c.columns),
 			fmt.Sprintf("INSERT INTO `%s` WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n+1 FROM s WHERE n < 999) SELECT n, %s FROM s", name, c.id))
-		table := TableName{Schema: db, Table: name}
+		table := tablename.Ref{Schema: db, Table: name}
 		var definition *event.Table
 		var images [][]byte
 		var want, got []byte
@@ -103,7 +104,7 @@ func TestScanOfKeys(t *testing.T) {
 	} {
 		write(fmt.Sprintf("CREATE TABLE `%s` (v INT, id VARCHAR(9) NOT NULL, %s)", name, c.keys),
 			fmt.Sprintf("INSERT INTO `%s` WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n+1 FROM s WHERE n < 999) SELECT n, n FROM s", name))
-		table := TableName{Schema: db, Table: name}
+		table := tablename.Ref{Schema: db, Table: name}
 		var rows, keys, got []byte
 		err := reader.Scan(t.Context(), table, "v > 9", 0, func(e *event.Event) error {
 			rows = append(rows, e.Raw...)

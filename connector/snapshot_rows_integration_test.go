@@ -20,13 +20,13 @@ import (
 	"github.com/binlogmq/binlogmq/codec/debezium"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 	"github.com/binlogmq/binlogmq/test/testenv/sqlvalues"
@@ -129,7 +129,7 @@ func (u *rowSuite) stream(from event.Cursor) (tables map[string]*event.Table, ro
 }
 
 // reader reads the table's definition.
-func (u *rowSuite) reader(n ddl.Name) *snapshot.Reader {
+func (u *rowSuite) reader(n tablename.Name) *snapshot.Reader {
 	u.t.Helper()
 	all, err := u.cat.Read(u.s, func(schema string) bool { return schema == n.Schema }, &n)
 	if err != nil {
@@ -405,7 +405,7 @@ func rowsAsLogged(t *testing.T, s *testenv.Server, change func(*Options)) {
 	exec("CREATE TABLE " + u.db + ".mark (id int)")
 	streamed, rows := u.stream(from)
 	for _, tab := range tables {
-		r := u.reader(ddl.Name{Schema: u.db, Table: tab.Name})
+		r := u.reader(tablename.Name{Schema: u.db, Table: tab.Name})
 		if streamed[tab.Name] == nil || len(rows[tab.Name]) != tab.Rows {
 			t.Fatalf("%d rows of %s in the binlog", len(rows[tab.Name]), tab.Name)
 		}
@@ -414,12 +414,12 @@ func rowsAsLogged(t *testing.T, s *testenv.Server, change func(*Options)) {
 		if _, ok := r.Key(); ok {
 			u.walk(r, "TRUE")
 		}
-		def, err := u.cat.Read(u.s, func(schema string) bool { return schema == u.db }, &ddl.Name{Schema: u.db, Table: tab.Name})
+		def, err := u.cat.Read(u.s, func(schema string) bool { return schema == u.db }, &tablename.Name{Schema: u.db, Table: tab.Name})
 		if err != nil {
 			t.Fatal(err)
 		}
 		again := func(own *event.Table) (*snapshot.Reader, error) {
-			return snapshot.NewReader(own, def[ddl.Name{Schema: u.db, Table: tab.Name}])
+			return snapshot.NewReader(own, def[tablename.Name{Schema: u.db, Table: tab.Name}])
 		}
 		for i, c := range tab.All() {
 			if c.Generated || i < 2 || r.Table().Columns[i].Class == event.ClassJSON || r.Table().Columns[i].Class == event.ClassGeometry || r.Table().Columns[i].Class == event.ClassVector {
@@ -430,14 +430,14 @@ func rowsAsLogged(t *testing.T, s *testenv.Server, change func(*Options)) {
 			}
 			by := keyed(t, r, again, i, 0)
 			if _, ok := by.Key(); ok {
-				u.walk(by, snapshot.Quote(c.Name)+" IS NOT NULL")
+				u.walk(by, tablename.Quote(c.Name)+" IS NOT NULL")
 			} else if streamed[tab.Name].Columns[i].Type != event.TypeTime { // of the old format
 				u.errorf("table %s cannot be read by %s", tab.Name, c.Name)
 			}
 		}
 	}
 	for _, name := range extra {
-		r := u.reader(ddl.Name{Schema: u.db, Table: name})
+		r := u.reader(tablename.Name{Schema: u.db, Table: name})
 		if streamed[name] == nil {
 			t.Fatalf("no rows of %s in the binlog", name)
 		}
@@ -482,10 +482,10 @@ func TestRowsOfSomeColumns(t *testing.T) {
 			reader := c.NewTableReader()
 			defer reader.Close()
 			var stop *StopError
-			if _, err := reader.Table(t.Context(), TableName{Schema: db, Table: "part"}); !errors.As(err, &stop) || !strings.Contains(err.Error(), "'b'") && !strings.Contains(err.Error(), "denied") {
+			if _, err := reader.Table(t.Context(), tablename.Ref{Schema: db, Table: "part"}); !errors.As(err, &stop) || !strings.Contains(err.Error(), "'b'") && !strings.Contains(err.Error(), "denied") {
 				t.Errorf("a part of a table is read: %v", err)
 			}
-			r, err := reader.Table(t.Context(), TableName{Schema: db, Table: "whole"})
+			r, err := reader.Table(t.Context(), tablename.Ref{Schema: db, Table: "whole"})
 			if err != nil || len(r.Columns) != 2 {
 				t.Errorf("%v, %v", r, err)
 			}
@@ -576,7 +576,7 @@ func TestRowsByIndex(t *testing.T) {
 						t.Fatalf("%s: %v", q, err)
 					}
 				}
-				r := u.reader(ddl.Name{Schema: u.db, Table: name})
+				r := u.reader(tablename.Name{Schema: u.db, Table: name})
 				var bounds [2][]string
 				for i, at := range []int{300, 900} {
 					u.each(r, fmt.Sprintf(" ORDER BY %s LIMIT %d, 1", r.Order(false), at), func(row []snapshot.Field) {
@@ -669,7 +669,7 @@ func moreTables(t *testing.T, source *client.Conn, db string) (names []string) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			list = append(list, snapshot.Quote(c))
+			list = append(list, tablename.Quote(c))
 		}
 		var rows []string
 		for k := range 8 {

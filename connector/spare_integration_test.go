@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/link"
 )
@@ -25,7 +26,7 @@ func TestPeriodicQuestionsShareASession(t *testing.T) {
 	wait(t, func() bool { return c.Status().LagKnown })
 	unreadable := func() int {
 		_, retentionErr := c.Retention(t.Context(), event.Position{})
-		tables, err := c.Unreadable(t.Context(), []TableName{{Schema: db, Table: "t"}})
+		tables, err := c.Unreadable(t.Context(), []tablename.Ref{{Schema: db, Table: "t"}})
 		if err := errors.Join(err, retentionErr); err != nil {
 			t.Fatal(err)
 		}

@@ -6,15 +6,16 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // CapturedTable is a captured table with the columns that identify its rows.
 type CapturedTable struct {
-	TableName
+	tablename.Ref
 	PrimaryKey   []string
-	UniqueKey    []string    // the first unique NOT NULL key; set only without a primary key
-	FullMetadata bool        // binlog_row_metadata=FULL: the binlog marks UniqueKey as the primary key
-	Aliases      []TableName // its earlier names, and the tables that it was copied from
+	UniqueKey    []string        // the first unique NOT NULL key; set only without a primary key
+	FullMetadata bool            // binlog_row_metadata=FULL: the binlog marks UniqueKey as the primary key
+	Aliases      []tablename.Ref // its earlier names, and the tables that it was copied from
 }
 
 // CapturedTables lists the captured tables that the account can see, by name.
@@ -32,9 +33,9 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 	_ = c.opt.History.Load(ctx) // Check reports a corrupt history
 	filter, cat := c.opt.tables(sv), c.defs.Catalog(ctx, s.Address, sv)
 	var out []CapturedTable
-	var promoted []ddl.Name // tables that may have a unique key instead of a primary key
-	var promotedAt []int    // their indexes in out
-	var keys map[ddl.Name][]string
+	var promoted []tablename.Name // tables that may have a unique key instead of a primary key
+	var promotedAt []int          // their indexes in out
+	var keys map[tablename.Name][]string
 	for database, table := range all {
 		if !filter.Match(database, table) {
 			continue
@@ -44,11 +45,11 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 				return nil, err
 			}
 		}
-		name := ddl.Name{Schema: database, Table: table}
+		name := tablename.Name{Schema: database, Table: table}
 		primary, hasUniqueIndex := keys[name]
-		t := CapturedTable{TableName: TableName{database, table, sv.Caseless()}, PrimaryKey: primary, FullMetadata: sv.Vars["binlog_row_metadata"] == "FULL"}
+		t := CapturedTable{Ref: tablename.Ref{Schema: database, Table: table, Caseless: sv.Caseless()}, PrimaryKey: primary, FullMetadata: sv.Vars["binlog_row_metadata"] == "FULL"}
 		for _, a := range c.defs.tableNamed(sv, name).Aliases("") {
-			t.Aliases = append(t.Aliases, TableName{a.Schema, a.Table, sv.Caseless()})
+			t.Aliases = append(t.Aliases, a.TableName().WithCaseless(sv.Caseless()))
 		}
 		if hasUniqueIndex && len(primary) == 0 {
 			promoted = append(promoted, name)

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // ErrNoKey means that a table has no key by which it can be read in order.
@@ -42,12 +42,12 @@ type TableReader struct {
 // keptDefinition is the last one that was loaded, with the table's outline from before that.
 type keptDefinition struct {
 	*tableread.Definition
-	name    ddl.Name
+	name    tablename.Name
 	outline string
 }
 
 // droppedTables holds the arguments of AssumeEmpty.
-type droppedTables map[ddl.Name]string
+type droppedTables map[tablename.Name]string
 
 // NewTableReader returns a TableReader that connects on first use.
 func (c *Connector) NewTableReader() *TableReader {
@@ -56,18 +56,16 @@ func (c *Connector) NewTableReader() *TableReader {
 
 // AssumeEmpty makes a table read as empty for as long as it does not exist.
 // definition is an [event.Drift.Definition].
-func (t *TableReader) AssumeEmpty(name TableName, definition string) {
-	(*t.dropped)[name.ddl()] = definition
+func (t *TableReader) AssumeEmpty(name tablename.Ref, definition string) {
+	(*t.dropped)[name.Name] = definition
 }
 
-func (t *TableReader) query(name TableName) tableread.Query {
-	return tableread.Query{Table: name.ddl(), Former: (*t.dropped)[name.ddl()]}
+func (t *TableReader) query(name tablename.Ref) tableread.Query {
+	return tableread.Query{Table: name.Name, Former: (*t.dropped)[name.Name]}
 }
 
 // Close disconnects from the source.
 func (t *TableReader) Close() { t.r.Close() }
-
-func (n TableName) ddl() ddl.Name { return ddl.Name{Schema: n.Schema, Table: n.Table} }
 
 // WaitVisible waits until reads see every transaction that is in the binlog now.
 func (t *TableReader) WaitVisible(ctx context.Context) error { return t.r.WaitVisible(ctx) }
@@ -77,13 +75,13 @@ func (t *TableReader) WaitVisible(ctx context.Context) error { return t.r.WaitVi
 func (t *TableReader) End(ctx context.Context) (event.Position, error) { return t.r.End(ctx) }
 
 // EstimateRows returns the server's estimate of a table's size, or 0.
-func (t *TableReader) EstimateRows(ctx context.Context, name TableName) (int64, error) {
-	return t.r.Estimate(ctx, "", []ddl.Name{name.ddl()})[name.ddl()], ctx.Err()
+func (t *TableReader) EstimateRows(ctx context.Context, name tablename.Ref) (int64, error) {
+	return t.r.Estimate(ctx, "", []tablename.Name{name.Name})[name.Name], ctx.Err()
 }
 
 // Collations returns the collations of a table's columns, by lowercase name.
-func (t *TableReader) Collations(ctx context.Context, name TableName) (map[string]string, error) {
-	return t.r.Collations(ctx, name.ddl())
+func (t *TableReader) Collations(ctx context.Context, name tablename.Ref) (map[string]string, error) {
+	return t.r.Collations(ctx, name.Name)
 }
 
 // SortKeys returns a key for each UTF-8 text. Keys are equal if the collation equates their texts.
@@ -92,7 +90,7 @@ func (t *TableReader) SortKeys(ctx context.Context, collation string, texts []st
 }
 
 // Table returns the current definition of a table.
-func (t *TableReader) Table(ctx context.Context, name TableName) (*event.Table, error) {
+func (t *TableReader) Table(ctx context.Context, name tablename.Ref) (*event.Table, error) {
 	e, err := t.sample(ctx, name, 0, t.keepingDefinition(t.r.Sample))
 	if err != nil {
 		return nil, err
@@ -112,16 +110,16 @@ type DescribedTable struct {
 
 // DescribeAll is like Table, with a few statements for each database. It omits the tables that need
 // statements of their own, such as those without a primary key or with column grants.
-func (t *TableReader) DescribeAll(ctx context.Context, names []TableName) (map[TableName]DescribedTable, error) {
-	defs, err := t.r.Describe(ctx, ddlNames(names))
-	tables := map[TableName]DescribedTable{}
+func (t *TableReader) DescribeAll(ctx context.Context, names []tablename.Ref) (map[tablename.Ref]DescribedTable, error) {
+	defs, err := t.r.Describe(ctx, namesOf(names))
+	tables := map[tablename.Ref]DescribedTable{}
 	for _, name := range names {
-		def := defs[name.ddl()]
+		def := defs[name.Name]
 		if def == nil || def.Key == nil {
 			continue
 		}
 		tables[name] = DescribedTable{def.Table.Shown(), func(ctx context.Context, maxRows int) (*event.Event, error) {
-			q := tableread.Query{Table: name.ddl(), Definition: def, Rows: max(maxRows, 0), Bytes: tableread.DefaultChunkBytes, Timeout: tableread.MinTimeout}
+			q := tableread.Query{Table: name.Name, Definition: def, Rows: max(maxRows, 0), Bytes: tableread.DefaultChunkBytes, Timeout: tableread.MinTimeout}
 			chunk, err := t.r.ReadAll(ctx, q)
 			if err != nil || !chunk.End {
 				return nil, err
@@ -135,44 +133,44 @@ func (t *TableReader) DescribeAll(ctx context.Context, names []TableName) (map[T
 // Scan visits the rows in key order, in chunks of about 1 MiB and, unless it is 0,
 // at most maxRows. where is a trusted SQL condition, or "". Events share their
 // Table until it is altered. Scan fails if the key changes.
-func (t *TableReader) Scan(ctx context.Context, name TableName, where string, maxRows int, visit func(*event.Event) error) error {
+func (t *TableReader) Scan(ctx context.Context, name tablename.Ref, where string, maxRows int, visit func(*event.Event) error) error {
 	q := t.query(name)
 	q.Where = where
 	return t.scan(ctx, q, maxRows, visit)
 }
 
 // ScanKeys is like Scan, but may return NULL for the columns outside the key.
-func (t *TableReader) ScanKeys(ctx context.Context, name TableName, where string, visit func(*event.Event) error) error {
+func (t *TableReader) ScanKeys(ctx context.Context, name tablename.Ref, where string, visit func(*event.Event) error) error {
 	q := t.query(name)
 	q.Where, q.KeysOnly = where, true
 	return t.scan(ctx, q, 0, visit)
 }
 
 // Select is like Scan for a condition that an index serves. It does not walk the primary key.
-func (t *TableReader) Select(ctx context.Context, name TableName, where string, visit func(*event.Event) error) error {
+func (t *TableReader) Select(ctx context.Context, name tablename.Ref, where string, visit func(*event.Event) error) error {
 	q := t.query(name)
 	q.Where, q.Indexed = where, true
 	return t.scan(ctx, q, 0, visit)
 }
 
 // Indexes returns for each table an index that finds rows by the given columns, or "".
-func (t *TableReader) Indexes(ctx context.Context, columns map[TableName][]string) (map[TableName]string, error) {
-	wanted := map[ddl.Name][]string{}
+func (t *TableReader) Indexes(ctx context.Context, columns map[tablename.Ref][]string) (map[tablename.Ref]string, error) {
+	wanted := map[tablename.Name][]string{}
 	for name, list := range columns {
-		wanted[name.ddl()] = list
+		wanted[name.Name] = list
 	}
 	found, err := t.r.Indexes(ctx, wanted)
-	indexes := map[TableName]string{}
+	indexes := map[tablename.Ref]string{}
 	for name := range columns {
-		indexes[name] = found[name.ddl()]
+		indexes[name] = found[name.Name]
 	}
 	return indexes, err
 }
 
 // Find is like Select, but costs only one statement if no row matches. Unless index is "", the
 // server must use that index.
-func (t *TableReader) Find(ctx context.Context, name TableName, index, where string, visit func(*event.Event) error) error {
-	q := tableread.Query{Table: name.ddl(), Where: where, Indexed: true, Index: index}
+func (t *TableReader) Find(ctx context.Context, name tablename.Ref, index, where string, visit func(*event.Event) error) error {
+	q := tableread.Query{Table: name.Name, Where: where, Indexed: true, Index: index}
 	found, err := t.r.Exists(ctx, q)
 	if err != nil || !found {
 		return err
@@ -208,7 +206,7 @@ func (t *TableReader) scan(ctx context.Context, q tableread.Query, maxRows int, 
 
 // Lookup visits the rows whose keys match, by collation, those of the given full
 // row images of table. It fails if the table has been altered since.
-func (t *TableReader) Lookup(ctx context.Context, name TableName, table *event.Table, images [][]byte, visit func(*event.Event) error) error {
+func (t *TableReader) Lookup(ctx context.Context, name tablename.Ref, table *event.Table, images [][]byte, visit func(*event.Event) error) error {
 	layout, sizer := snapshot.Layout(table), tableread.NewSizer(tableread.DefaultChunkBytes, tableread.DefaultChunkRows)
 	read := t.keepingDefinition(func(ctx context.Context, q tableread.Query) (*tableread.Chunk, error) {
 		return t.r.Lookup(ctx, q, layout, images, false)
@@ -289,7 +287,7 @@ func visitChunk(chunk *tableread.Chunk, table *event.Table, visit func(*event.Ev
 	return visit(e)
 }
 
-func (t *TableReader) sample(ctx context.Context, name TableName, limit int, read chunkReader) (*event.Event, error) {
+func (t *TableReader) sample(ctx context.Context, name tablename.Ref, limit int, read chunkReader) (*event.Event, error) {
 	q := t.query(name)
 	q.Rows, q.Bytes, q.Timeout = limit, sampleBytes, sampleTimeout
 	chunk, err := read(ctx, q)

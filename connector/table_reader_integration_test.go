@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/link"
 )
@@ -20,7 +21,7 @@ func TestTableReaderReplacesADeadConnection(t *testing.T) {
 	network := link.Start(t, s.Addr)
 	reader := minimalConnector(t, s, db, func(o *Options) { o.Config.Source.Address = []string{network.Addr} }).NewTableReader()
 	defer reader.Close()
-	ctx, name := t.Context(), TableName{Schema: db, Table: "t"}
+	ctx, name := t.Context(), tablename.Ref{Schema: db, Table: "t"}
 	cutAfter := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
@@ -28,7 +29,7 @@ func TestTableReaderReplacesADeadConnection(t *testing.T) {
 		}
 		network.Disconnect()
 	}
-	tables, err := reader.DescribeAll(ctx, []TableName{name})
+	tables, err := reader.DescribeAll(ctx, []tablename.Ref{name})
 	cutAfter(nil, err)
 	cutAfter(nil, reader.WaitVisible(ctx))
 	cutAfter(reader.End(ctx))
@@ -48,7 +49,7 @@ func TestTableReaderFollowsAlter(t *testing.T) {
 		reader := minimalConnector(t, s, db, func(*Options) {}).NewTableReader()
 		defer reader.Close()
 		var columns []int
-		err := reader.Scan(t.Context(), TableName{Schema: db, Table: "t"}, "", 1, func(e *event.Event) error {
+		err := reader.Scan(t.Context(), tablename.Ref{Schema: db, Table: "t"}, "", 1, func(e *event.Event) error {
 			columns = append(columns, len(e.Table.Columns))
 			switch len(columns) {
 			case 3:
@@ -61,7 +62,7 @@ func TestTableReaderFollowsAlter(t *testing.T) {
 		if err != nil || !slices.Equal(columns, []int{1, 1, 1, 2, 2, 1}) {
 			t.Errorf("%s: the rows have %v columns: %v", kind, columns, err)
 		}
-		name := TableName{Schema: db, Table: "t"}
+		name := tablename.Ref{Schema: db, Table: "t"}
 		write("ALTER TABLE t ADD w INT")
 		if table, err := reader.Table(t.Context(), name); err != nil || len(table.Columns) != 2 {
 			t.Errorf("%s: the altered table is %+v: %v", kind, table, err)
@@ -78,18 +79,18 @@ func TestTableReaderDescribesTablesTogether(t *testing.T) {
 		s := testenv.MySQL(t, kind)
 		db := s.Database()
 		write := executor(t, s.Connect(db))
-		var names []TableName
+		var names []tablename.Ref
 		for table, columns := range map[string]string{
 			"t": "id VARCHAR(9) COLLATE utf8mb4_bin PRIMARY KEY, j JSON, e ENUM('?', 'y'), at TIMESTAMP DEFAULT '2020-01-01 00:00:00'",
 			"T": "id VARCHAR(9), PRIMARY KEY (id(3))",
 			"u": "id CHAR(1), n INT DEFAULT 1, v INT AS (n+1), PRIMARY KEY (n, id)",
 		} {
 			write("CREATE TABLE "+table+" ("+columns+")", "INSERT INTO "+table+" (id) VALUES ('a'), ('B')")
-			names = append(names, TableName{Schema: db, Table: table})
+			names = append(names, tablename.Ref{Schema: db, Table: table})
 		}
 		reader := minimalConnector(t, s, db, func(*Options) {}).NewTableReader()
 		defer reader.Close()
-		tables, err := reader.DescribeAll(t.Context(), append(names, TableName{Schema: db, Table: "absent"}))
+		tables, err := reader.DescribeAll(t.Context(), append(names, tablename.Ref{Schema: db, Table: "absent"}))
 		if err != nil || len(tables) != len(names) {
 			t.Fatalf("%s: %v, %v", kind, tables, err)
 		}

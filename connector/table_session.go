@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // tableSession implements tableread.SQLSession.
@@ -120,12 +121,12 @@ func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Fi
 	return privileges.MissingGrants(t.c.opt.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.diag.AccountName()), nil
 }
 
-func (t *tableSession) GrantOn(ctx context.Context, table ddl.Name) string {
+func (t *tableSession) GrantOn(ctx context.Context, table tablename.Name) string {
 	t.c.diag.LearnAccount(ctx, t.s)
 	return t.c.diag.GrantOn(table)
 }
 
-func (t *tableSession) Define(ctx context.Context, name ddl.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error) {
+func (t *tableSession) Define(ctx context.Context, name tablename.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error) {
 	if former != nil {
 		return t.compile(ctx, name, former, nil)
 	}
@@ -153,13 +154,13 @@ func hasPrimaryKey(def *ddl.Table) bool {
 	return slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 })
 }
 
-func (t *tableSession) DefineAll(ctx context.Context, names []ddl.Name) (map[ddl.Name]*snapshot.Reader, error) {
+func (t *tableSession) DefineAll(ctx context.Context, names []tablename.Name) (map[tablename.Name]*snapshot.Reader, error) {
 	privileges, err := t.s.ProvenPrivileges(ctx, t.sv)
 	if err != nil {
 		return nil, err
 	}
-	names = slices.DeleteFunc(slices.Clone(names), func(n ddl.Name) bool { return !privileges.CanReadTable(t.sv, n) })
-	tables := map[ddl.Name]*snapshot.Reader{}
+	names = slices.DeleteFunc(slices.Clone(names), func(n tablename.Name) bool { return !privileges.CanReadTable(t.sv, n) })
+	tables := map[tablename.Name]*snapshot.Reader{}
 	return tables, t.c.defs.Catalog(ctx, t.s.Address, t.sv).Each(t.s, names, func(i int, def *ddl.Table) error {
 		if def == nil || !hasPrimaryKey(def) {
 			return nil
@@ -176,7 +177,7 @@ func (t *tableSession) DefineAll(ctx context.Context, names []ddl.Name) (map[ddl
 }
 
 // compile is Define for a definition that has been read. unique is schema.Logged.Unique.
-func (t *tableSession) compile(ctx context.Context, name ddl.Name, def *ddl.Table, unique []string) (columns *snapshot.Reader, complete bool, err error) {
+func (t *tableSession) compile(ctx context.Context, name tablename.Name, def *ddl.Table, unique []string) (columns *snapshot.Reader, complete bool, err error) {
 	c, sv := t.c, t.sv
 	if err := c.opt.History.Load(ctx); err != nil { // column rules need its lineage
 		return nil, false, c.diag.StopOf(err)

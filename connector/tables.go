@@ -4,29 +4,24 @@ import (
 	"context"
 	"iter"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/check"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
-// TableName names a table of the source.
-type TableName struct {
-	Schema, Table string
-	Caseless      bool // the source ignores case in table names
-}
-
-func ddlNames(tables []TableName) []ddl.Name {
-	names := make([]ddl.Name, len(tables))
+// namesOf leaves out Caseless, which the connector knows from its server.
+func namesOf(tables []tablename.Ref) []tablename.Name {
+	names := make([]tablename.Name, len(tables))
 	for i, t := range tables {
-		names[i] = t.ddl()
+		names[i] = t.Name
 	}
 	return names
 }
 
 // Tables lists up to most captured tables that the account can see, by name.
-func (c *Connector) Tables(ctx context.Context, most int) ([]TableName, error) {
+func (c *Connector) Tables(ctx context.Context, most int) ([]tablename.Ref, error) {
 	all, sv, err := c.captured(ctx)
 	if err != nil {
 		return nil, err
@@ -35,7 +30,7 @@ func (c *Connector) Tables(ctx context.Context, most int) ([]TableName, error) {
 }
 
 // Tables is like [Connector.Tables] for the server that rows are read from. It reuses their connection.
-func (t *TableReader) Tables(ctx context.Context, most int) (names []TableName, err error) {
+func (t *TableReader) Tables(ctx context.Context, most int) (names []tablename.Ref, err error) {
 	err = t.r.Inspect(ctx, func(session tableread.SQLSession) error {
 		on := session.(*tableSession)
 		all, err := on.c.capturedOn(ctx, on.s, on.sv)
@@ -47,27 +42,27 @@ func (t *TableReader) Tables(ctx context.Context, most int) (names []TableName, 
 	return names, err
 }
 
-func firstTables(all iter.Seq2[string, string], sv *source.Server, most int) (out []TableName) {
+func firstTables(all iter.Seq2[string, string], sv *source.Server, most int) (out []tablename.Ref) {
 	for schema, table := range all {
 		if len(out) == most {
 			break
 		}
-		out = append(out, TableName{schema, table, sv.Caseless()})
+		out = append(out, tablename.Ref{Schema: schema, Table: table, Caseless: sv.Caseless()})
 	}
 	return out
 }
 
 // EstimateRows returns the source's estimates of the rows of tables, which are grouped
 // by database. It omits those that it cannot get quickly.
-func (c *Connector) EstimateRows(ctx context.Context, tables []TableName) map[TableName]int64 {
+func (c *Connector) EstimateRows(ctx context.Context, tables []tablename.Ref) map[tablename.Ref]int64 {
 	if len(tables) == 0 {
 		return nil
 	}
 	reader := c.tableReader()
 	defer reader.Close()
-	found, estimates := reader.Estimate(ctx, "", ddlNames(tables)), map[TableName]int64{}
+	found, estimates := reader.Estimate(ctx, "", namesOf(tables)), map[tablename.Ref]int64{}
 	for _, t := range tables {
-		if rows, known := found[t.ddl()]; known {
+		if rows, known := found[t.Name]; known {
 			estimates[t] = rows
 		}
 	}

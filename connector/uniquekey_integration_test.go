@@ -11,6 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -51,7 +52,7 @@ func TestPromotedKeyMatchesServer(t *testing.T) {
 			sql := s.Connect(u.db)
 			exec := executor(t, sql)
 			exec("SET sql_mode=''")
-			name, from := ddl.Name{Schema: u.db, Table: "t"}, start(t, u.c)
+			name, from := tablename.Name{Schema: u.db, Table: "t"}, start(t, u.c)
 			describe := func() *ddl.Table {
 				all, err := u.cat.Read(u.s, func(string) bool { return true }, &name)
 				if err != nil {
@@ -75,7 +76,7 @@ func TestPromotedKeyMatchesServer(t *testing.T) {
 					script += "; " + st.Text
 					after := describe()
 					want, _ := after.PromotedKey()
-					if model = ddl.Apply(st, u.sv.Dialect(), followed{m: map[ddl.Name]*ddl.Table{name: model}})[0].Table; model == nil || model.Keys == nil {
+					if model = ddl.Apply(st, u.sv.Dialect(), followed{m: map[tablename.Name]*ddl.Table{name: model}})[0].Table; model == nil || model.Keys == nil {
 						model = after
 					}
 					if _, undo := ddl.Reverse(st, u.sv.Dialect(), name); undo != nil {

@@ -126,6 +126,6 @@ func (c Change) withRow(r *event.Row, values *govalue.Converter) (_ Change, err 
 }
 
 func unreadable(e *event.Event, err error) error {
-	return errcode.SinkEncodeFailed.Errorf("cannot decode a row of %s.%s at %s:%d: %w", e.Table.Schema, e.Table.Name, e.File, e.Start, err).
+	return errcode.SinkEncodeFailed.Errorf("cannot decode a row of %s at %s:%d: %w", e.Table.FullName(), e.File, e.Start, err).
 		WithFix("exclude the column or the table from the destination")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -31,14 +32,14 @@ func (p *pipeline) heldBackFromClients() func(meta.Identity, *event.Table) bool 
 		}
 		hold := holdOf(t)
 		if hold != nil {
-			logonce.Warn(p.engine.log, "table is held back from clients", "destination", id.Destination, "table", t.Schema+"."+t.Name, "reason", hold.Reason, "hint", hold.Fix)
+			logonce.Warn(p.engine.log, "table is held back from clients", "destination", id.Destination, "table", t.FullName(), "reason", hold.Reason, "hint", hold.Fix)
 		}
 		return hold != nil
 	}
 }
 
 // heldBackFromAll is connector.Env.HeldBack. It also matches the work tables that nobody publishes.
-func (p *pipeline) heldBackFromAll(clients []string) func(connector.TableName) bool {
+func (p *pipeline) heldBackFromAll(clients []string) func(tablename.Ref) bool {
 	d := p.settings.Load().Destination
 	var recipients []*factory.Selection
 	copies := tablefilter.NewCopies(nil, nil)
@@ -51,10 +52,10 @@ func (p *pipeline) heldBackFromAll(clients []string) func(connector.TableName) b
 	if forAnyClient || len(recipients) < len(clients) {
 		recipients = append(recipients, factory.NewSelection(d, new(config.Sink), p.History))
 	}
-	return func(t connector.TableName) bool {
+	return func(t tablename.Ref) bool {
 		holds := func(s *factory.Selection) bool { return s.Hold(t, nil) != nil }
 		publishes := func(s *factory.Selection) bool { return s.Publishes(t) }
-		withheld := slices.ContainsFunc(recipients, holds) || copies.Has(t.Schema, t.Table, t.Caseless)
+		withheld := slices.ContainsFunc(recipients, holds) || copies.Has(t)
 		return withheld && !slices.ContainsFunc(recipients, publishes)
 	}
 }
@@ -70,7 +71,7 @@ func (r *sinkRunner) awaitPublishedCopies(ctx context.Context) error {
 	p := r.pipeline
 	settings := p.settings.Load()
 	return r.throughOutages(ctx, "cannot list the copies of protected tables; retrying", func() error {
-		return p.With(settings.Destination).CheckPublishedCopies(ctx, settings.global, r.cfg, func() ([]connector.TableName, error) {
+		return p.With(settings.Destination).CheckPublishedCopies(ctx, settings.global, r.cfg, func() ([]tablename.Ref, error) {
 			return p.source.Tables(ctx, math.MaxInt32)
 		})
 	}, errcode.SinkRuleEscaped)

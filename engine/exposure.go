@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 )
 
@@ -33,13 +33,13 @@ type exposureWatch struct {
 	mu        sync.Mutex
 	search    *factory.ExposureSearch
 	all       bool
-	changed   map[connector.TableName]bool
+	changed   map[tablename.Ref]bool
 	found     []factory.Exposure
 	inherited []string // the rules that tables inherit, with their fixes
 }
 
 func newExposureWatch(cfg *settings) *exposureWatch {
-	w := &exposureWatch{wake: make(chan struct{}, 1), changed: map[connector.TableName]bool{}}
+	w := &exposureWatch{wake: make(chan struct{}, 1), changed: map[tablename.Ref]bool{}}
 	w.follow(cfg)
 	return w
 }
@@ -70,9 +70,9 @@ func (w *exposureWatch) statement(s *event.Statement) {
 			if w.all {
 				return
 			}
-			w.changed[connector.TableName{Schema: c.Schema, Table: c.Name}] = true
+			w.changed[tablename.Ref{Name: c.Target()}] = true
 			if c.Action == event.ActionRename {
-				w.changed[connector.TableName{Schema: c.Old.Schema, Table: c.Old.Name}] = true
+				w.changed[tablename.Ref{Name: c.Old}] = true
 			}
 		})
 	}
@@ -123,7 +123,7 @@ func (w *exposureWatch) request(edit func()) {
 }
 
 // take returns the requested search. Its tables are nil for all tables.
-func (w *exposureWatch) take() (search *factory.ExposureSearch, tables []connector.TableName, requested bool) {
+func (w *exposureWatch) take() (search *factory.ExposureSearch, tables []tablename.Ref, requested bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if requested = w.all || len(w.changed) > 0; !w.all {
@@ -176,7 +176,7 @@ func (w *exposureWatch) run(ctx context.Context, source factory.Source, log *slo
 
 // confirmExposures searches again once the reader has reached the present, because a rule may
 // cover a current table through a rename that was not read yet.
-func confirmExposures(ctx context.Context, source factory.Source, search *factory.ExposureSearch, tables []connector.TableName) ([]factory.Exposure, error) {
+func confirmExposures(ctx context.Context, source factory.Source, search *factory.ExposureSearch, tables []tablename.Ref) ([]factory.Exposure, error) {
 	began := time.Now()
 	end, err := source.End(ctx)
 	for err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 	"github.com/binlogmq/binlogmq/test/testenv/lockedbuf"
 )
@@ -39,9 +40,11 @@ func (s *renamingSource) Aliases(column string) []event.Alias {
 	return []event.Alias{{Schema: "shop", Table: "users", Column: column}}
 }
 
-func (*renamingSource) Origin(event.OriginSearch) (event.Name, bool) { return event.Name{}, false }
+func (*renamingSource) Origin(event.OriginSearch) (tablename.Name, bool) {
+	return tablename.Name{}, false
+}
 
-func (s *renamingSource) Outlines(_ context.Context, _ []connector.TableName, visit func(connector.Outline)) error {
+func (s *renamingSource) Outlines(_ context.Context, _ []tablename.Ref, visit func(connector.Outline)) error {
 	columns := []event.Column{{Name: "pin"}}
 	visit(connector.Outline{Table: &event.Table{Schema: "shop", Name: "people", Columns: columns, Lineage: s}})
 	visit(connector.Outline{Table: &event.Table{Schema: "shop", Name: "export", Columns: columns}})

@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -332,7 +333,7 @@ func (r *sinkRunner) job(ctx context.Context) replay.Job {
 	}
 }
 
-func (r *sinkRunner) capturedTables(ctx context.Context) (tables []connector.TableName, err error) {
+func (r *sinkRunner) capturedTables(ctx context.Context) (tables []tablename.Ref, err error) {
 	err = r.throughOutages(ctx, "cannot list the captured tables; retrying", func() (err error) {
 		tables, err = r.pipeline.source.Tables(ctx, math.MaxInt)
 		return err

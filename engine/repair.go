@@ -144,7 +144,7 @@ func (h repairHost) Settings() (*config.Config, *config.Destination) {
 func (h repairHost) Published(sink string, since time.Time) (tables []drift.SinkTable) {
 	if r := h.sink(sink); r != nil {
 		for _, t := range r.traffic.ActiveSince(since) {
-			tables = append(tables, drift.SinkTable{Sink: sink, Schema: t.Schema, Table: t.Name})
+			tables = append(tables, drift.TableOf(sink, t))
 		}
 	}
 	return tables
@@ -152,7 +152,7 @@ func (h repairHost) Published(sink string, since time.Time) (tables []drift.Sink
 
 func (h repairHost) LastChange(t drift.SinkTable) time.Time {
 	if r := h.sink(t.Sink); r != nil {
-		return r.traffic.LastChange(t.Schema, t.Table)
+		return r.traffic.LastChange(t.TableName())
 	}
 	return time.Time{}
 }

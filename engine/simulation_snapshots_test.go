@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // snapshots tracks the snapshot rows that one sink must get, and those that it may get.
@@ -89,7 +89,7 @@ func (w *world) hasSavedTable(c *consumer, table string) bool {
 	saved, err := state.LoadSinkState(w.t.Context(), w.store.Open(nil, false), c.id)
 	w.must(err)
 	recipe := state.LastRecipe(saved)
-	return recipe != nil && factory.SavedSelection(recipe, nil).Matches(connector.TableName{Schema: simulated.Schema, Table: table})
+	return recipe != nil && factory.SavedSelection(recipe, nil).Matches(tablename.Ref{Schema: simulated.Schema, Table: table})
 }
 
 // allowSnapshotRows allows the snapshot rows that a choice has announced.

@@ -12,13 +12,13 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -77,7 +77,7 @@ func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
 	add := func(name drift.SinkTable, route tableRoute) {
 		var t admin.Table
 		if r := p.sink(name.Sink); r != nil {
-			t.Rows, t.RowsPerSecond = r.traffic.Activity(name.Schema, name.Table, now)
+			t.Rows, t.RowsPerSecond = r.traffic.Activity(name.TableName(), now)
 			if r.mirrors() && !route.outbox {
 				t.State = admin.TableUnchecked
 			}
@@ -160,7 +160,7 @@ func listRoutes(ctx context.Context, source factory.Source, history *schema.Hist
 	routes := tableRoutes{}
 	if len(cfg.Sinks) == 0 {
 		for _, name := range names {
-			routes[drift.SinkTable{Schema: name.Schema, Table: name.Table}] = tableRoute{}
+			routes[drift.TableOf("", name.Name)] = tableRoute{}
 		}
 	}
 	for i := range cfg.Sinks {
@@ -171,7 +171,7 @@ func listRoutes(ctx context.Context, source factory.Source, history *schema.Hist
 	return routes, nil
 }
 
-func (routes tableRoutes) addSink(ctx context.Context, cfg *settings, sink *config.Sink, history *schema.History, names []connector.TableName) error {
+func (routes tableRoutes) addSink(ctx context.Context, cfg *settings, sink *config.Sink, history *schema.History, names []tablename.Ref) error {
 	// Keys and partitions do not affect topics.
 	previewer, err := factory.NewPreviewer(cfg.global, cfg.Destination, sink, bridge.UniqueKeys, func(string) int32 { return 0 })
 	if err != nil {
@@ -183,14 +183,14 @@ func (routes tableRoutes) addSink(ctx context.Context, cfg *settings, sink *conf
 			continue
 		}
 		// A table without a valid topic is listed without one. Its first change reports the error.
-		to, _ := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless}}, nil)
-		routes[drift.SinkTable{Sink: sink.Name, Schema: name.Schema, Table: name.Table}] = tableRoute{to.Topic, name.Caseless, to.Outbox}
+		to, _ := previewer.Preview(ctx, &event.Event{Table: event.TableOf(name)}, nil)
+		routes[drift.TableOf(sink.Name, name.Name)] = tableRoute{to.Topic, name.Caseless, to.Outbox}
 	}
 	return nil
 }
 
 // tablesOf is factory.SinkEnv.TablesOf.
-func (r *sinkRunner) tablesOf(ctx context.Context, topic string) (tables []connector.TableName) {
+func (r *sinkRunner) tablesOf(ctx context.Context, topic string) (tables []tablename.Ref) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	routes, err := r.pipeline.catalog.get(ctx, r.pipeline)
@@ -199,7 +199,7 @@ func (r *sinkRunner) tablesOf(ctx context.Context, topic string) (tables []conne
 	}
 	for name, route := range routes {
 		if name.Sink == r.cfg.Name && route.topic == topic {
-			tables = append(tables, connector.TableName{Schema: name.Schema, Table: name.Table, Caseless: route.caseless})
+			tables = append(tables, name.TableName().WithCaseless(route.caseless))
 		}
 	}
 	return tables

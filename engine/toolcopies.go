@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // logCopies logs those of the tables that a mirror leaves out because of their
 // names. An ordinary table can have such a name, and nothing is dropped silently (I3). Each online schema
 // change makes such tables, so only check warns about them.
-func (p *pipeline) logCopies(tables ...connector.TableName) {
+func (p *pipeline) logCopies(tables ...tablename.Ref) {
 	d := p.settings.Load().Destination
 	for i := range d.Sinks {
 		s := &d.Sinks[i]
@@ -26,7 +26,7 @@ func (p *pipeline) logCopies(tables ...connector.TableName) {
 		captured, omits := factory.MatchTables(d.Tables), factory.OmittedCopies(d, s)
 		for _, t := range tables {
 			if omits(t) && captured(t) {
-				p.engine.log.Info(tablefilter.CopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", tablefilter.CopyFix(t.Schema, t.Table))
+				p.engine.log.Info(tablefilter.CopyWarning, "destination", d.Name, "sink", s.Name, "table", t.String(), "hint", tablefilter.CopyFix(t.Name))
 			}
 		}
 	}
@@ -36,7 +36,7 @@ func (p *pipeline) logCopies(tables ...connector.TableName) {
 func (p *pipeline) logNewCopies(s *event.Statement) {
 	for _, c := range s.Changes {
 		if c.Object == event.ObjectTable && (c.Action == event.ActionCreate || c.Action == event.ActionRename) {
-			p.logCopies(connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless})
+			p.logCopies(c.Target().WithCaseless(s.Caseless))
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/engine/internal/unmatched"
 	"github.com/binlogmq/binlogmq/event"
@@ -33,7 +32,7 @@ func (p *pipeline) holdBackSuspect(ctx context.Context, t *event.Table, mark str
 	if err := p.History.Load(ctx); err != nil {
 		return err
 	}
-	p.History.Suspect(factory.Folded(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}), mark)
+	p.History.Suspect(t.Ref().Folded(), mark)
 	if err := p.History.Save(ctx, event.Position{}); err != nil {
 		return err
 	}

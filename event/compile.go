@@ -53,7 +53,7 @@ func (t *Table) Compile() error {
 		c := &t.Columns[i]
 		c.version = int32(min(cmp.Or(t.ServerVersion, math.MaxInt32), math.MaxInt32))
 		if err := c.compile(); err != nil {
-			return fmt.Errorf("table %s.%s: column %d %q: type code %d: %w", t.Schema, t.Name, i+1, c.Name, c.Type, err)
+			return fmt.Errorf("table %s: column %d %q: type code %d: %w", t.FullName(), i+1, c.Name, c.Type, err)
 		}
 		plan.widths[i] = c.width
 		if c.Virtual != VirtualNone {
@@ -75,11 +75,11 @@ func (t *Table) Compile() error {
 	}
 	for _, k := range slices.Concat(t.Key, t.UniqueKey) {
 		if k < 0 || k >= n {
-			return fmt.Errorf("table %s.%s: key names column %d of %d", t.Schema, t.Name, k+1, n)
+			return fmt.Errorf("table %s: key names column %d of %d", t.FullName(), k+1, n)
 		}
 	}
 	if t.RowEnd < 0 || t.RowEnd > n || t.RowEnd > 0 && (t.Columns[t.RowEnd-1].Class != ClassTimestamp || t.Columns[t.RowEnd-1].width != 7) {
-		return fmt.Errorf("table %s.%s: the ROW END column is not TIMESTAMP(6)", t.Schema, t.Name)
+		return fmt.Errorf("table %s: the ROW END column is not TIMESTAMP(6)", t.FullName())
 	}
 	t.image = plan
 	if t.shown = t.withoutHidden(); t.shown != nil {

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Definition describes a table before or after a DDL statement. It is
@@ -35,18 +37,18 @@ func (c *DefinedColumn) Unsigned() bool { return strings.Contains(c.SQLType, " u
 
 // Defined holds a table's definitions before and after a statement.
 type Defined struct {
-	Schema, Name  string
+	tablename.Name
 	Before, After *Definition // nil if the table does not exist or is unknown
 }
 
 // Definition returns a table's known definitions before and after the
 // statement.
-func (s *Statement) Definition(schema, name string) (before, after *Definition) {
+func (s *Statement) Definition(name tablename.Name) (before, after *Definition) {
 	if s == nil {
 		return nil, nil
 	}
 	for i := range s.Defined {
-		if d := &s.Defined[i]; d.Schema == schema && d.Name == name {
+		if d := &s.Defined[i]; d.Name == name {
 			return d.Before, d.After
 		}
 	}

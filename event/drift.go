@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Drift is an event that can change the rows of a table, or its messages, without
@@ -23,9 +24,9 @@ type Drift struct {
 	// With DriftRepeated, it limits the event to the former.
 	Clients []string
 
-	From      Name // with DriftRename: the table's previous name
-	Refreshed bool // with DriftRename: it stems from the table that it replaces, as by CREATE TABLE ... LIKE
-	Swapped   bool // with DriftExchange: it is an EXCHANGE PARTITION, so the missing rows went to another table
+	From      tablename.Name // with DriftRename: the table's previous name
+	Refreshed bool           // with DriftRename: it stems from the table that it replaces, as by CREATE TABLE ... LIKE
+	Swapped   bool           // with DriftExchange: it is an EXCHANGE PARTITION, so the missing rows went to another table
 
 	// Columns has, with DriftCascade, those that ON UPDATE CASCADE gives new values. With
 	// DriftAlter it has the new ones, if the other columns and the key are unchanged.
@@ -43,6 +44,16 @@ type Drift struct {
 	// Tables has an event for each table of a dropped database, if all their
 	// definitions are known. Otherwise it is nil. With Topic, it has the tables of that topic, if they are known.
 	Tables []Drift
+}
+
+// NewDrift returns an event for a table, or for all tables of a database.
+func NewDrift(r tablename.Ref, cause DriftCause, detail string) Drift {
+	return Drift{Schema: r.Schema, Table: r.Table, Caseless: r.Caseless, Cause: cause, Detail: detail}
+}
+
+// Ref returns the name in d, and how the source compares it.
+func (d Drift) Ref() tablename.Ref {
+	return tablename.Ref{Schema: d.Schema, Table: d.Table, Caseless: d.Caseless}
 }
 
 // DriftCause classifies a [Drift]. Its values are stored, and shown to users.

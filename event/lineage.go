@@ -1,5 +1,7 @@
 package event
 
+import "github.com/binlogmq/binlogmq/internal/lib/tablename"
+
 // Lineage reports where else a table's data is or was. It is safe for concurrent use.
 type Lineage interface {
 	// Aliases returns the earlier and later names of a column, and those of the
@@ -9,7 +11,7 @@ type Lineage interface {
 
 	// Origin returns the nearest wanted table among those that this one was copied or
 	// renamed from. Later statements do not change the result.
-	Origin(OriginSearch) (Name, bool)
+	Origin(OriginSearch) (tablename.Name, bool)
 }
 
 // Alias is another name of a table or column.
@@ -21,10 +23,13 @@ type Alias struct {
 	Guessed bool // a table in between counts as a copy only because of its columns
 }
 
+// TableName returns the name of the alias's table.
+func (a Alias) TableName() tablename.Name { return tablename.Name{Schema: a.Schema, Table: a.Table} }
+
 // OriginSearch says which of a table's origins is wanted. Its functions must not use the lineage.
 type OriginSearch struct {
-	Wanted func(Name) bool
-	EndsAt func(Name) bool // the origins of such a table do not count; may be nil
+	Wanted func(tablename.Name) bool
+	EndsAt func(tablename.Name) bool // the origins of such a table do not count; may be nil
 
 	// PastTakeovers also searches a table that has replaced one without a wanted origin.
 	PastTakeovers bool
@@ -42,9 +47,9 @@ func (t *Table) Aliases(column string) []Alias {
 }
 
 // Origin calls t.Lineage, if there is one.
-func (t *Table) Origin(search OriginSearch) (Name, bool) {
+func (t *Table) Origin(search OriginSearch) (tablename.Name, bool) {
 	if t.Lineage == nil {
-		return Name{}, false
+		return tablename.Name{}, false
 	}
 	return t.Lineage.Origin(search)
 }

@@ -48,8 +48,8 @@ func (m *imageScan) plan(t *Table, bitmap []byte, which string) error {
 	}
 	n := len(t.Columns)
 	if len(bitmap) != (n+7)/8 {
-		return fmt.Errorf("table %s.%s: column bitmap of the %s image has %d bytes, %d columns need %d",
-			t.Schema, t.Name, which, len(bitmap), n, (n+7)/8)
+		return fmt.Errorf("table %s: column bitmap of the %s image has %d bytes, %d columns need %d",
+			t.FullName(), which, len(bitmap), n, (n+7)/8)
 	}
 	m.bitmap, m.present = bitmap, t.Present(bitmap)
 	m.full = m.present == n
@@ -66,8 +66,8 @@ func planImages(t *Table, op Op, im Images, before, after *imageScan) error {
 	}
 	if wantBefore, wantAfter := op == Update || op == Delete, op == Insert || op == Update; op < Insert || op > Delete ||
 		wantBefore != (im.Before != nil) || wantAfter != (im.After != nil) {
-		return fmt.Errorf("table %s.%s: %v rows have the wrong column bitmaps (before: %t, after: %t)",
-			t.Schema, t.Name, op, im.Before != nil, im.After != nil)
+		return fmt.Errorf("table %s: %v rows have the wrong column bitmaps (before: %t, after: %t)",
+			t.FullName(), op, im.Before != nil, im.After != nil)
 	}
 	if err := before.plan(t, im.Before, "before"); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (s *Scanner) reset(e *Event) error {
 		return fmt.Errorf("event: Scanner cannot walk an event of kind %v", e.Kind)
 	}
 	if e.Partial && e.Op != Update {
-		return fmt.Errorf("table %s.%s: partial values in %s rows", e.Table.Schema, e.Table.Name, e.Op)
+		return fmt.Errorf("table %s: partial values in %s rows", e.Table.FullName(), e.Op)
 	}
 	if err := planImages(e.Table, e.Op, e.Images, &s.before, &s.after); err != nil {
 		return err
@@ -199,8 +199,8 @@ func (s *Scanner) distrust(i int) {
 // fail stops the walk with an error that says where it stopped.
 func (s *Scanner) fail(err error) bool {
 	e := s.event
-	s.err = fmt.Errorf("table %s.%s: row change %d of the %s event at %s:%d: %w",
-		e.Table.Schema, e.Table.Name, s.next+1, e.Op, e.File, e.Start, err)
+	s.err = fmt.Errorf("table %s: row change %d of the %s event at %s:%d: %w",
+		e.Table.FullName(), s.next+1, e.Op, e.File, e.Start, err)
 	return false
 }
 
@@ -464,10 +464,10 @@ func countRows(t *Table, op Op, im Images, partial bool, raw []byte) (int, error
 	for off < len(raw) {
 		n, err := rowLen(t, &before, &after, partial, raw[off:])
 		if err != nil {
-			return rows, fmt.Errorf("table %s.%s: row change %d of an %s event: %w", t.Schema, t.Name, rows+1, op, err)
+			return rows, fmt.Errorf("table %s: row change %d of an %s event: %w", t.FullName(), rows+1, op, err)
 		}
 		if n == 0 {
-			return rows, fmt.Errorf("table %s.%s: %s rows event with empty images and %d bytes", t.Schema, t.Name, op, len(raw)-off)
+			return rows, fmt.Errorf("table %s: %s rows event with empty images and %d bytes", t.FullName(), op, len(raw)-off)
 		}
 		off += n
 		rows++

@@ -1,6 +1,9 @@
 package event
 
-import "github.com/binlogmq/binlogmq/internal/value/rowquery"
+import (
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
+	"github.com/binlogmq/binlogmq/internal/value/rowquery"
+)
 
 // Action is what a statement does to an object.
 type Action string
@@ -35,9 +38,6 @@ const (
 // named reports whether objects of this kind have names that patterns of tables are about.
 func (o Object) named() bool { return o == ObjectTable || o == ObjectView || o == ObjectSequence }
 
-// Name is the name of a table or of another object of a database.
-type Name struct{ Schema, Name string }
-
 // Impact says what altering a table can do to its rows and their keys. A lower value is worse.
 type Impact uint8
 
@@ -60,11 +60,14 @@ type Change struct {
 
 	Index  Action // ActionCreate or ActionDrop if the first clause creates or drops an index
 	Schema string
-	Name   string // empty for a database
-	Old    Name   // ActionRename: the former name; Schema and Name are the new one
-	Like   Name   // CREATE TABLE ... LIKE: the copied table
-	On     Name   // CREATE TRIGGER: the trigger's table
+	Name   string         // empty for a database
+	Old    tablename.Name // ActionRename: the former name; Schema and Name are the new one
+	Like   tablename.Name // CREATE TABLE ... LIKE: the copied table
+	On     tablename.Name // CREATE TRIGGER: the trigger's table
 }
+
+// Target returns the name of the object, which is the new one after a rename.
+func (c Change) Target() tablename.Name { return tablename.Name{Schema: c.Schema, Table: c.Name} }
 
 // Statement lists the objects that a DDL statement names, including those that
 // IF EXISTS skips. It is the same in every replay.
@@ -77,8 +80,8 @@ type Statement struct {
 
 	NoEffect bool `json:",omitempty"` // CREATE TABLE IF NOT EXISTS of a table that the schema history knows
 
-	RenamedColumns []RenamedColumn `json:",omitempty"` // by ALTER TABLE
-	Repaired       []Name          `json:",omitempty"` // by REPAIR TABLE, which may discard rows
+	RenamedColumns []RenamedColumn  `json:",omitempty"` // by ALTER TABLE
+	Repaired       []tablename.Name `json:",omitempty"` // by REPAIR TABLE, which may discard rows
 
 	// Query is the SQL behind row changes, and the only field that is set for them. It is
 	// opaque; the codec of a sink that asks for it gets [Row.Query].
@@ -111,7 +114,7 @@ func (s *Statement) Concerns(table func(schema, table string) bool, schema func(
 			if schema(c.Schema) {
 				return true
 			}
-		case table(c.Schema, c.Name), c.Old != (Name{}) && table(c.Old.Schema, c.Old.Name):
+		case table(c.Schema, c.Name), c.Old != (tablename.Name{}) && table(c.Old.Schema, c.Old.Table):
 			return true
 		}
 	}
@@ -120,13 +123,13 @@ func (s *Statement) Concerns(table func(schema, table string) bool, schema func(
 
 // Brought calls f for each table that gains rows without row events, through a
 // rename or a move. It returns false if the list may be incomplete.
-func (s *Statement) Brought(f func(schema, table string)) bool {
+func (s *Statement) Brought(f func(tablename.Name)) bool {
 	if s == nil {
 		return true // the text of none that does is withheld
 	}
 	for i := range s.Changes {
 		if c := &s.Changes[i]; c.Object == ObjectTable && (c.Action == ActionRename || c.Moved) {
-			f(c.Schema, c.Name)
+			f(c.Target())
 		}
 	}
 	return s.Whole
@@ -142,15 +145,15 @@ func (s *Statement) Memory() int {
 		n += 32 + len(r.Old) + len(r.New)
 	}
 	for _, r := range s.Repaired {
-		n += 32 + len(r.Schema) + len(r.Name)
+		n += 32 + len(r.Schema) + len(r.Table)
 	}
 	for i := range s.Changes {
 		c := &s.Changes[i]
-		n += 176 + len(c.Schema) + len(c.Name) + len(c.Old.Schema) + len(c.Old.Name) + len(c.Like.Schema) + len(c.Like.Name) + len(c.On.Schema) + len(c.On.Name)
+		n += 176 + len(c.Schema) + len(c.Name) + len(c.Old.Schema) + len(c.Old.Table) + len(c.Like.Schema) + len(c.Like.Table) + len(c.On.Schema) + len(c.On.Table)
 	}
 	for i := range s.Defined {
 		d := &s.Defined[i]
-		n += 64 + len(d.Schema) + len(d.Name) + d.Before.memory() + d.After.memory()
+		n += 64 + len(d.Schema) + len(d.Table) + d.Before.memory() + d.After.memory()
 	}
 	return n
 }

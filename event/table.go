@@ -1,6 +1,10 @@
 package event
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
+)
 
 // Table describes the columns of the row images that refer to it. A Table is
 // immutable once [Table.Compile] has succeeded and may be shared by goroutines.
@@ -41,6 +45,20 @@ type Table struct {
 	shown *Table // without Hidden columns; nil: there are none
 	keyed *Table // the result of WithUniqueKey; nil: the table itself
 }
+
+// TableOf returns a table without columns, which is enough to match patterns and to choose a topic.
+func TableOf(r tablename.Ref) *Table {
+	return &Table{Schema: r.Schema, Name: r.Table, Caseless: r.Caseless}
+}
+
+// TableName returns the table's name as the source logged it.
+func (t *Table) TableName() tablename.Name { return tablename.Name{Schema: t.Schema, Table: t.Name} }
+
+// Ref returns the table's name, and how the source compares it.
+func (t *Table) Ref() tablename.Ref { return t.TableName().WithCaseless(t.Caseless) }
+
+// FullName returns "schema.table".
+func (t *Table) FullName() string { return t.Schema + "." + t.Name }
 
 // WithUniqueKey returns a compiled table whose Key is t.UniqueKey, or t itself
 // if t has a Key or no UniqueKey. Every call returns the same pointer, and both

@@ -154,7 +154,7 @@ func (s *sub) wants(t *event.Table) bool {
 		case TableMatcher:
 			v = m.MatchTable(t)
 		case *tablefilter.Filter:
-			v = m.For(t.Caseless).Match(t.Schema, t.Name)
+			v = m.MatchRef(t.Ref())
 		default:
 			v = m.Match(t.Schema, t.Name)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/engine"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // printProblems prints the errors and warnings under their sections, each once.
@@ -62,10 +63,11 @@ func (a *app) printBriefCheck(report checkReport) {
 // routeSummary counts the published tables and shows one topic name, or returns "".
 func routeSummary(findings []engine.Finding) string {
 	var first *engine.TableRoute
-	tables := map[[2]string]bool{}
+	tables := map[tablename.Name]bool{}
 	for _, f := range findings {
 		if t := f.Table; t != nil && t.Topic != "" {
-			if tables[[2]string{t.Schema, t.Name}] = true; first == nil {
+			tables[t.TableName()] = true
+			if first == nil {
 				first = t
 			}
 		}
@@ -73,5 +75,5 @@ func routeSummary(findings []engine.Finding) string {
 	if first == nil {
 		return ""
 	}
-	return withoutControls(fmt.Sprintf("%s to publish; %s.%s goes to topic %s", counted(len(tables), "table"), first.Schema, first.Name, first.Topic))
+	return withoutControls(fmt.Sprintf("%s to publish; %s goes to topic %s", counted(len(tables), "table"), first.TableName(), first.Topic))
 }

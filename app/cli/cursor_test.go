@@ -11,9 +11,9 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/file"
 )
@@ -125,7 +125,7 @@ func TestExportSkipDecisions(t *testing.T) {
 			if err := h.Load(ctx); err != nil {
 				t.Fatal(err)
 			}
-			if any, _ := h.PassesOver(ddl.Name{Schema: "shop", Table: "t"}); any != (with != "") {
+			if any, _ := h.PassesOver(tablename.Name{Schema: "shop", Table: "t"}); any != (with != "") {
 				t.Error("the skip decisions were not transferred")
 			}
 		})

@@ -114,7 +114,7 @@ func (p *verifyPrinter) table(r *verify.Result) {
 		}
 	}
 	if r.Unreachable != "" {
-		table := drift.SinkTable{Sink: r.Sink, Schema: r.Name.Schema, Table: r.Name.Table}
+		table := drift.TableOf(r.Sink, r.Name.Name)
 		a.printProse("    ", "Its drift record stays, because "+r.Unreachable+".")
 		a.printProse("    ", "Fix: "+drift.Describer{Path: a.configPath, Destination: r.Destination}.UnreachableFix(table))
 	}

@@ -11,13 +11,13 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -139,7 +139,7 @@ func readExport(r io.Reader) (map[string]*imported, error) {
 			return nil, fmt.Errorf("the schema history of destination %s: %w", h.Destination, err)
 		}
 		m.History = h.History
-		m.skipsRows, _ = history.PassesOver(ddl.Name{})
+		m.skipsRows, _ = history.PassesOver(tablename.Name{})
 	}
 	return byDestination, nil
 }

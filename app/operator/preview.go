@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -67,8 +68,8 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 		rows = max(rows, filteredSample)
 	}
 	var failures []error
-	err = source.Sample(ctx, tables, rows, func(t connector.TableName, e *event.Event, err error) error {
-		result := TablePreview{Table: t.Schema + "." + t.Table}
+	err = source.Sample(ctx, tables, rows, func(t tablename.Ref, e *event.Event, err error) error {
+		result := TablePreview{Table: t.String()}
 		if err == nil {
 			err = result.encode(ctx, previewer, e, opts.Limit)
 		}
@@ -87,7 +88,7 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 }
 
 // publishedTables returns a sink's tables that match the patterns in only, and a source that knows their lineage.
-func (o *Operator) publishedTables(ctx context.Context, d *config.Destination, s *config.Sink, only []string) (*connector.Connector, []connector.TableName, error) {
+func (o *Operator) publishedTables(ctx context.Context, d *config.Destination, s *config.Sink, only []string) (*connector.Connector, []tablename.Ref, error) {
 	history, cursor := o.savedLineage(ctx, d, s)
 	source, err := factory.NewSource(d, factory.SourceState{History: history, Line: factory.DestinationLines(o.Config, d)}, o.Log)
 	if err != nil {
@@ -109,8 +110,8 @@ func (o *Operator) publishedTables(ctx context.Context, d *config.Destination, s
 		return nil, nil, err
 	}
 	selection := factory.NewSelection(d, s, history)
-	return source, slices.DeleteFunc(tables, func(t connector.TableName) bool {
-		return !wanted.For(t.Caseless).Match(t.Schema, t.Table) || !selection.Publishes(t)
+	return source, slices.DeleteFunc(tables, func(t tablename.Ref) bool {
+		return !wanted.MatchRef(t) || !selection.Publishes(t)
 	}), nil
 }
 

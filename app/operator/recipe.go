@@ -65,7 +65,7 @@ func (o *Operator) recipeSources(ctx context.Context, d *config.Destination, s *
 		return nil, err
 	}
 	err = source.Describe(ctx, tables, func(t connector.Description) {
-		next := recipe.Source{Schema: t.Schema, Table: t.Table, Selected: selection.For(t.Caseless).Match(t.Schema, t.Table), UniqueKeys: t.UniqueKeys, Err: t.Err}
+		next := recipe.Source{Name: t.Name, Selected: selection.MatchRef(t.Ref), UniqueKeys: t.UniqueKeys, Err: t.Err}
 		if t.Err == nil {
 			next.Layout, next.Err = previewer.MessageLayout(ctx, t.Definition)
 			next.Err = withoutStop(next.Err)

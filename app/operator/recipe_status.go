@@ -112,7 +112,7 @@ func (o *Operator) savedTableStates(ctx context.Context, d *config.Destination, 
 	tables := map[string]admin.TableState{}
 	describer := state.NewDescriber(o.Config.Path(), d, s.Name)
 	for _, source := range sources {
-		name := drift.SinkTable{Sink: s.Name, Schema: source.Schema, Table: source.Table}
+		name := drift.TableOf(s.Name, source.Name)
 		tables[source.String()] = describer.Table(saved.Of(name, source.Layout.Topic))
 	}
 	return tables

@@ -151,7 +151,7 @@ func (o *Operator) describeBacklog(ctx context.Context, x *executor.Executor, s 
 	for t, n := range rows {
 		if published(t) {
 			total += n
-			tables = append(tables, fmt.Sprintf("%s.%s: %d", t.Schema, t.Table, n))
+			tables = append(tables, fmt.Sprintf("%s: %d", t.Name, n))
 		}
 	}
 	problem := errcode.Describe(errcode.Quote(err)).Problem

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -71,7 +72,7 @@ func (o *Operator) ForgetSchemas(ctx context.Context, d *config.Destination) err
 		if loadErr != nil {
 			o.printf("%v", loadErr)
 		}
-		if skipped, _ := history.PassesOver(ddl.Name{}); skipped || loadErr != nil {
+		if skipped, _ := history.PassesOver(tablename.Name{}); skipped || loadErr != nil {
 			o.printf(`It also deletes the record of rows skipped by on_table_error. If a sink replays
 such rows, it can mistake them for published messages. Continue only if every
 sink is past them, or reset the sinks afterwards with: binlogmq sink reset`)
@@ -93,7 +94,7 @@ sink is past them, or reset the sinks afterwards with: binlogmq sink reset`)
 // ForgetTable deletes one table from a destination's schema history.
 func (o *Operator) ForgetTable(ctx context.Context, d *config.Destination, schema, table string) error {
 	return o.edit(ctx, d.Name, func(store meta.Backend, _ meta.Lease) error {
-		name, history := ddl.Name{Schema: schema, Table: table}, state.NewHistory(store, d.Name)
+		name, history := tablename.Name{Schema: schema, Table: table}, state.NewHistory(store, d.Name)
 		if err := history.Load(ctx); err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 			compare = v.FollowKey
 		}
 		failed = compare(ctx, func(r *verify.Result) {
-			saved := opts.Drift.Of(drift.SinkTable{Sink: s.Name, Schema: r.Name.Schema, Table: r.Name.Table}, "")
+			saved := opts.Drift.Of(drift.TableOf(s.Name, r.Name.Name), "")
 			queued := s.AutoRepair != nil && saved.HasPending(event.DriftCascade)
 			awaitsProcess := live.err != nil && queued
 			r.CascadesWaiting = r.Differences() > 0 && (cascades.waiting[r.Table] || awaitsProcess)

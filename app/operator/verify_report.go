@@ -69,7 +69,7 @@ type tableVerdicts struct {
 func verdicts(s *config.Sink, results []*verify.Result, complete, all bool) (v tableVerdicts) {
 	v.unreachable = map[string][]drift.SinkTable{}
 	for _, r := range results {
-		table := drift.SinkTable{Sink: s.Name, Schema: r.Name.Schema, Table: r.Name.Table}
+		table := drift.TableOf(s.Name, r.Name.Name)
 		if r.Unreachable != "" {
 			v.unreachable[r.Unreachable] = append(v.unreachable[r.Unreachable], table)
 		}

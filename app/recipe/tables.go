@@ -6,18 +6,17 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Source is a table that a sink publishes.
 type Source struct {
-	Schema, Table string
-	Selected      bool
-	Layout        encode.MessageLayout
-	UniqueKeys    [][]string // the columns of its primary key and its unique keys
-	Err           error      // why it has no Layout
+	tablename.Name
+	Selected   bool
+	Layout     encode.MessageLayout
+	UniqueKeys [][]string // the columns of its primary key and its unique keys
+	Err        error      // why it has no Layout
 }
-
-func (s *Source) String() string { return s.Schema + "." + s.Table }
 
 // table is the copy of one topic, which has several sources if a route merges them.
 type table struct {

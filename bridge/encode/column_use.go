@@ -10,7 +10,7 @@ import (
 // ColumnsUsed returns the columns of t that the sink publishes, and those that decide about
 // a row's messages: whether there are any, their key and their partition.
 func (e *Encoder) ColumnsUsed(t *event.Table) []int {
-	if !e.c.takes(t.Schema, t.Name, t.Caseless) {
+	if !e.c.takes(t.Ref()) {
 		return nil
 	}
 	kept := e.c.rules.Kept(t)
@@ -37,7 +37,7 @@ func (s *Settings) ColumnsReplayed(t *event.Table) []int {
 func (c *compiled) decidingColumns(t *event.Table) []int {
 	columns, err := c.rules.Deciding(t)
 	for _, k := range c.keys {
-		if k.filter.For(t.Caseless).Match(t.Schema, t.Name) {
+		if k.filter.MatchRef(t.Ref()) {
 			for _, name := range k.columns {
 				columns = append(columns, transform.FollowColumn(t, name))
 			}

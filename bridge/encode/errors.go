@@ -73,7 +73,7 @@ func stopAt(code errcode.Code, e *event.Event, err error, remedy string) *StopEr
 	s := &StopError{Code: code, Err: err, Fix: remedy}
 	s.locate(e)
 	if e.Table != nil {
-		s.Table = e.Table.Schema + "." + e.Table.Name
+		s.Table = e.Table.FullName()
 	}
 	return s
 }

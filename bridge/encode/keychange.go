@@ -52,7 +52,7 @@ func (p *planner) followKeys(ctx context.Context, s *event.Statement) error {
 		return nil
 	}
 	for _, c := range s.Changes {
-		p.forgetPlans(c.Schema, c.Name) // a table may return to a definition that has a plan
+		p.forgetPlans(c.Target()) // a table may return to a definition that has a plan
 	}
 	for _, d := range s.Defined {
 		if err := p.followKey(ctx, d, s.Caseless); err != nil {
@@ -94,7 +94,7 @@ func (p *planner) definedKey(d event.Defined, caseless bool, definition *event.D
 	if definition == nil {
 		return nil
 	}
-	t := p.definedTable(d.Schema, d.Name, caseless, definition)
+	t := p.definedTable(d.WithCaseless(caseless), definition)
 	if t == nil {
 		return nil
 	}

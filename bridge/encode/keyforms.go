@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
@@ -123,7 +124,7 @@ func (p *planner) earlierKey(pl *plan, c *keyform.Converter) earlierKey {
 		id, _, _ := avro.CutPrefix(k.prefix)
 		k.prefix = avro.Prefix(p.topics.PinKeySchema(pl.to.topic+" "+schemas.Key.Name, id))
 	}
-	if renamed := c.Table.Schema != pl.table.Schema || c.Table.Name != pl.table.Name; renamed && pl.routing.KeyField != "" {
+	if renamed := c.Table.TableName() != pl.table.TableName(); renamed && pl.routing.KeyField != "" {
 		routing, _ := p.route(c.Table) // it has succeeded before
 		k.origin = []byte(routing.KeyValue())
 	}
@@ -207,11 +208,11 @@ func (p *planner) followForms(s *event.Statement) {
 		}
 	}
 	for _, c := range s.Changes {
-		if _, after := s.Definition(c.Schema, c.Name); c.Action == event.ActionRename && after != nil {
-			from, to := p.definedPlan(c.Old.Schema, c.Old.Name, s.Caseless, after), p.definedPlan(c.Schema, c.Name, s.Caseless, after)
+		if _, after := s.Definition(c.Target()); c.Action == event.ActionRename && after != nil {
+			from, to := p.definedPlan(c.Old.WithCaseless(s.Caseless), after), p.definedPlan(c.Target().WithCaseless(s.Caseless), after)
 			if from == nil && to == nil {
-				from = p.namedPlan(c.Old.Schema, c.Old.Name, s.Caseless)
-				to = p.namedPlan(c.Schema, c.Name, s.Caseless)
+				from = p.namedPlan(c.Old.WithCaseless(s.Caseless))
+				to = p.namedPlan(c.Target().WithCaseless(s.Caseless))
 			}
 			if from != nil && to != nil && from.routing.Topic == to.routing.Topic {
 				p.inheritForms(from, to)
@@ -226,7 +227,7 @@ func (p *planner) recordUpgraded(d event.Defined, caseless bool) {
 	if !upgraded {
 		return
 	}
-	pl := p.definedPlan(d.Schema, d.Name, caseless, d.Before)
+	pl := p.definedPlan(d.WithCaseless(caseless), d.Before)
 	if pl == nil {
 		return
 	}
@@ -267,9 +268,9 @@ func (p *planner) inheritForms(from, to *plan) {
 
 // definedPlan applies the rules to a statement's definition, without resolving a
 // topic. It returns nil if the sink could publish no such rows.
-func (p *planner) definedPlan(schema, name string, caseless bool, d *event.Definition) *plan {
+func (p *planner) definedPlan(name tablename.Ref, d *event.Definition) *plan {
 	// I5: Saved forms decide partitions, and a replay may know more about unique keys.
-	t := p.definedTable(schema, name, caseless, &event.Definition{Columns: d.Columns})
+	t := p.definedTable(name, &event.Definition{Columns: d.Columns})
 	if t == nil {
 		return nil
 	}
@@ -279,16 +280,16 @@ func (p *planner) definedPlan(schema, name string, caseless bool, d *event.Defin
 
 // namedPlan is a definedPlan that suffices for formNames. A definition has no lineage, so
 // the rules do not fit it if they name a column that has been renamed.
-func (p *planner) namedPlan(schema, name string, caseless bool) *plan {
-	return p.definedPlan(schema, name, caseless, new(event.Definition))
+func (p *planner) namedPlan(name tablename.Ref) *plan {
+	return p.definedPlan(name, new(event.Definition))
 }
 
 // definedTable returns nil unless the sink publishes the table's rows as changes.
-func (p *planner) definedTable(schema, name string, caseless bool, d *event.Definition) *event.Table {
-	if !p.c.takes(schema, name, caseless) {
+func (p *planner) definedTable(name tablename.Ref, d *event.Definition) *event.Table {
+	if !p.c.takes(name) {
 		return nil
 	}
-	t, err := sqlvalue.Table(schema, name, caseless, d)
+	t, err := sqlvalue.Table(name, d)
 	if err != nil || p.c.rules.IsOutbox(t) {
 		return nil
 	}

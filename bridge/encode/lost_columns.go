@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A filter with if_exists ignores a table that never had its column, and stops at one that
@@ -52,7 +53,7 @@ func (p *planner) ofRows(ctx context.Context, e *event.Event) (*plan, error) {
 		return nil, err
 	}
 	for _, c := range pl.optional {
-		had := p.topics.HadColumn(e, columnKey(e.Table.Schema, e.Table.Name, c.Name), c.Lost == nil)
+		had := p.topics.HadColumn(e, columnKey(e.Table.TableName(), c.Name), c.Lost == nil)
 		if had && c.Lost != nil {
 			return nil, c.Lost
 		}
@@ -67,21 +68,23 @@ func (p *planner) followColumns(e *event.Event) {
 	if s == nil {
 		return
 	}
-	optional := func(schema, name string) []transform.OptionalColumn {
-		return p.c.optionalColumns(&event.Table{Schema: schema, Name: name, Caseless: s.Caseless})
+	optional := func(name tablename.Name) []transform.OptionalColumn {
+		return p.c.optionalColumns(event.TableOf(name.WithCaseless(s.Caseless)))
 	}
 	for _, d := range s.Defined {
-		for _, c := range optional(d.Schema, d.Name) {
+		for _, c := range optional(d.Name) {
 			had := d.Before != nil && slices.ContainsFunc(d.Before.Columns, func(k event.DefinedColumn) bool { return strings.EqualFold(k.Name, c.Name) })
-			p.topics.HadColumn(e, columnKey(d.Schema, d.Name, c.Name), had)
+			p.topics.HadColumn(e, columnKey(d.Name, c.Name), had)
 		}
 	}
 	for _, to := range s.Changes {
-		for _, c := range optional(to.Schema, to.Name) {
-			had := p.topics.HadColumn(e, columnKey(to.Old.Schema, to.Old.Name, c.Name), false)
-			p.topics.HadColumn(e, columnKey(to.Schema, to.Name, c.Name), had)
+		for _, c := range optional(to.Target()) {
+			had := p.topics.HadColumn(e, columnKey(to.Old, c.Name), false)
+			p.topics.HadColumn(e, columnKey(to.Target(), c.Name), had)
 		}
 	}
 }
 
-func columnKey(schema, table, column string) string { return schema + "." + table + "." + column }
+func columnKey(name tablename.Name, column string) string {
+	return name.Schema + "." + name.Table + "." + column
+}

@@ -161,5 +161,5 @@ func (x *Writer) reportOmission(e *event.Event, p *plan, cause event.DriftCause,
 }
 
 func driftOf(t *event.Table, cause event.DriftCause, detail string) event.Drift {
-	return event.Drift{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless, Cause: cause, Detail: detail}
+	return event.NewDrift(t.Ref(), cause, detail)
 }

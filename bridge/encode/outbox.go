@@ -39,7 +39,7 @@ func (p *planner) outboxTopics(t *event.Table) (string, error) {
 
 func (p *planner) makeOutbox(ctx context.Context, t *event.Table) (_ *plan, err error) {
 	box := &outboxPlan{planner: p, targets: map[string]*target{}}
-	pl := &plan{table: t, keyed: t, name: []byte(t.Schema + "." + t.Name), schema: []byte(t.Schema), tableName: []byte(t.Name), outbox: box, rowCodecs: p.rows}
+	pl := &plan{table: t, keyed: t, name: []byte(t.FullName()), schema: []byte(t.Schema), tableName: []byte(t.Name), outbox: box, rowCodecs: p.rows}
 	if box.template, err = p.outboxTopics(t); err != nil {
 		return nil, err
 	}

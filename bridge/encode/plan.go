@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -75,8 +76,8 @@ type planner struct {
 	rows          rowCodecs
 
 	plans        map[*event.Table]*plan
-	planned      map[event.Name][]*event.Table // the keys of plans
-	size         int                           // bytes of plans
+	planned      map[tablename.Name][]*event.Table // the keys of plans
+	size         int                               // bytes of plans
 	last         *plan
 	transactions *plan // of transaction metadata; nil before its first use
 
@@ -102,7 +103,7 @@ func (p *planner) build(ctx context.Context, t *event.Table) (*plan, error) {
 func (p *planner) buildUnlessHeldBack(ctx context.Context, t *event.Table) (*plan, error) {
 	if p.isWorkTable(t) {
 		if p.o.Logger != nil && !p.previewing {
-			p.o.Logger.Info(tablefilter.CopyWarning, "table", t.Schema+"."+t.Name, "hint", tablefilter.CopyFix(t.Schema, t.Name))
+			p.o.Logger.Info(tablefilter.CopyWarning, "table", t.FullName(), "hint", tablefilter.CopyFix(t.TableName()))
 		}
 		return &plan{table: t, heldBack: true}, nil
 	}
@@ -111,7 +112,7 @@ func (p *planner) buildUnlessHeldBack(ctx context.Context, t *event.Table) (*pla
 		return p.build(ctx, t)
 	}
 	if p.o.Logger != nil {
-		logonce.Warn(p.o.Logger, "rows of a held-back table are not published", "table", t.Schema+"."+t.Name, "reason", hold.Reason, "hint", hold.Fix)
+		logonce.Warn(p.o.Logger, "rows of a held-back table are not published", "table", t.FullName(), "reason", hold.Reason, "hint", hold.Fix)
 	}
 	return &plan{table: t, heldBack: true}, nil
 }
@@ -137,7 +138,7 @@ func (p *planner) cached(ctx context.Context, t *event.Table, build func(*planne
 		if p.size+size > maxPlans {
 			p.clearPlans()
 		}
-		name := event.Name{Schema: t.Schema, Name: t.Name}
+		name := t.TableName()
 		p.plans[t], p.planned[name] = pl, append(p.planned[name], t)
 		p.size += size
 	}
@@ -151,8 +152,7 @@ func isMissingColumn(err error) bool {
 }
 
 // forgetPlans drops the cached plans of a table.
-func (p *planner) forgetPlans(schema, name string) {
-	n := event.Name{Schema: schema, Name: name}
+func (p *planner) forgetPlans(n tablename.Name) {
 	for _, t := range p.planned[n] {
 		p.size -= p.plans[t].memory()
 		delete(p.plans, t)
@@ -162,7 +162,7 @@ func (p *planner) forgetPlans(schema, name string) {
 }
 
 func (p *planner) clearPlans() {
-	p.plans, p.planned = map[*event.Table]*plan{}, map[event.Name][]*event.Table{}
+	p.plans, p.planned = map[*event.Table]*plan{}, map[tablename.Name][]*event.Table{}
 	p.size, p.last = 0, nil
 }
 
@@ -198,7 +198,7 @@ func (p *planner) shapePlan(t *event.Table) (*plan, error) {
 
 // keyPlan is like shapePlan, without the rules.
 func (p *planner) keyPlan(t *event.Table) (*plan, error) {
-	name := t.Schema + "." + t.Name
+	name := t.FullName()
 	routing, err := p.route(t)
 	if err != nil {
 		return nil, err
@@ -217,7 +217,7 @@ func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 		pl.key = pl.keyed.Key
 	}
 	for _, k := range p.c.keys {
-		if !k.filter.For(t.Caseless).Match(t.Schema, t.Name) {
+		if !k.filter.MatchRef(t.Ref()) {
 			continue
 		}
 		pl.rule, pl.key, pl.keyColumns = PrimaryKey, nil, k.columns

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Names selects a broker's topic naming rules.
@@ -130,10 +131,8 @@ type router struct {
 	names naming
 
 	mu    sync.Mutex
-	taken map[string]tableOf // owning table of each topic whose name could collide
+	taken map[string]tablename.Name // owning table of each topic whose name could collide
 }
-
-type tableOf struct{ schema, table string }
 
 // maxTaken bounds the topics remembered (I9).
 const maxTaken = 1 << 16
@@ -194,12 +193,12 @@ func (r *router) topic(schema, table string) (string, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := tableOf{schema, table}
+	t := tablename.Name{Schema: schema, Table: table}
 	if other, ok := r.taken[topic]; ok && other != t {
-		return "", fmt.Errorf("topic %q is already used by table %q of schema %q: the names collide in the template %q", topic, other.table, other.schema, r.text)
+		return "", fmt.Errorf("topic %q is already used by table %q of schema %q: the names collide in the template %q", topic, other.Table, other.Schema, r.text)
 	}
 	if r.taken == nil || len(r.taken) >= maxTaken {
-		r.taken = map[string]tableOf{}
+		r.taken = map[string]tablename.Name{}
 	}
 	r.taken[topic] = t
 	return topic, nil

@@ -60,7 +60,7 @@ func (s *Encoding) planQuery(e *event.Event) *rowQuery {
 	}
 	sql, cut := rowquery.Cut(e.Stmt.Query, o.RowQueryLength)
 	if cut && !s.encoder.warnedOfCutQuery.Swap(true) {
-		o.Logger.Warn("long SQL statements are cut", "characters", o.RowQueryLength, "first_table", e.Table.Schema+"."+e.Table.Name, "position", Position(e),
+		o.Logger.Warn("long SQL statements are cut", "characters", o.RowQueryLength, "first_table", e.Table.FullName(), "position", Position(e),
 			"hint", "raise row_query_max_length if consumers need more; each row of a statement repeats its text")
 	}
 	s.query = &rowQuery{of: e.Stmt, sql: sql}

@@ -72,7 +72,7 @@ func (p *planner) route(t *event.Table) (to transform.Routing, err error) {
 		}
 	}
 	if to.Topic, err = p.c.topics.topic(t.Schema, t.Name); err != nil {
-		return to, &StopError{Code: errcode.SinkTopicInvalid, Table: t.Schema + "." + t.Name, Err: err,
+		return to, &StopError{Code: errcode.SinkTopicInvalid, Table: t.FullName(), Err: err,
 			Fix: "change the sink's topic template, add a route for the table, or exclude it from the sink"}
 	}
 	return to, nil
@@ -83,7 +83,7 @@ func ruleError(t *event.Table, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &StopError{Code: errcode.SinkRuleInvalid, Table: t.Schema + "." + t.Name, Err: err}
+	return &StopError{Code: errcode.SinkRuleInvalid, Table: t.FullName(), Err: err}
 }
 
 // shaping is the part of a plan that comes from rules. Rows keep their source
@@ -174,7 +174,7 @@ func (p *planner) logRules(pl *plan) {
 		return
 	}
 	t := pl.table
-	table := t.Schema + "." + t.Name
+	table := t.FullName()
 	first := func(note string) bool {
 		p.c.notesMu.Lock()
 		defer p.c.notesMu.Unlock()

@@ -29,7 +29,7 @@ func guard(c codec.Codec, safeguards codec.Safeguards) codec.Codec {
 
 // isWorkTable reports whether the current safeguards leave out a table's rows.
 func (p *planner) isWorkTable(t *event.Table) bool {
-	return p.safeguards.Has(codec.NoWorkTables) && p.c.tables.copies.Has(t.Schema, t.Name, t.Caseless)
+	return p.safeguards.Has(codec.NoWorkTables) && p.c.tables.copies.Has(t.Ref())
 }
 
 // outboxEncoder returns Options.OutboxEncoder with the current safeguards, if it is the sink's codec.

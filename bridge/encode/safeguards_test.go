@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/codec"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -40,7 +41,7 @@ func TestWorkTablesAreLeftOut(t *testing.T) {
 		s := built(e.NewEncoding(t.Context(), topics, Start{Epoch: 1, Safeguards: c.safeguards}))
 		var keys []string
 		for _, event := range h.events[1 : len(h.events)-1] {
-			if !e.c.takes("shop", event.Table.Name, false) {
+			if !e.c.takes(tablename.Ref{Schema: "shop", Table: event.Table.Name, Caseless: false}) {
 				continue // the subscription's filter
 			}
 			part, _, err := s.Plan(t.Context(), event, math.MaxInt64)

@@ -50,7 +50,7 @@ func (x *Writer) reportDeletes(p *plan) bool {
 	if !deleted.shared {
 		return false
 	}
-	table := foreignkey.NewTable(p.table.Schema, p.table.Name, p.table.Caseless)
+	table := p.table.Ref().Folded()
 	change := foreignkey.Change{Key: &foreignkey.Key{Child: table, Parent: table}, Deleted: true, Old: deleted.values}
 	for _, i := range p.key {
 		c := &p.table.Columns[i]

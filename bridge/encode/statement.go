@@ -50,10 +50,10 @@ func (p *planner) emptied(ctx context.Context, e *event.Event) (*plan, error) {
 		return nil, nil
 	}
 	first := e.Stmt.First()
-	if first.Action != event.ActionTruncate || first.Object != event.ObjectTable || !p.c.takes(first.Schema, first.Name, e.Stmt.Caseless) {
+	if first.Action != event.ActionTruncate || first.Object != event.ObjectTable || !p.c.takes(first.Target().WithCaseless(e.Stmt.Caseless)) {
 		return nil, nil
 	}
-	t := &event.Table{Schema: first.Schema, Name: first.Name, Caseless: e.Stmt.Caseless}
+	t := event.TableOf(first.Target().WithCaseless(e.Stmt.Caseless))
 	if p.c.rules.IsOutbox(t) || p.isWorkTable(t) {
 		return nil, nil
 	}

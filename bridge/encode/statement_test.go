@@ -184,7 +184,7 @@ func TestDefinitionsKeepMessageCountI5(t *testing.T) {
 					h.begin()
 					h.ddl("alter table a " + strings.Repeat("y", text))
 					if defined {
-						h.events[1].Stmt.Defined = []event.Defined{{Schema: "shop", Name: "a", After: &event.Definition{Charset: strings.Repeat("k", known)}}}
+						h.events[1].Stmt.Defined = []event.Defined{{Schema: "shop", Table: "a", After: &event.Definition{Charset: strings.Repeat("k", known)}}}
 					}
 					h.end()
 					rs, err := encodeAll(t, testEncoder(t, func(o *Options) { oversize(how, limit)(o); o.Codec = &definingCodec{} }), h.events)

@@ -6,6 +6,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // tableSelection is the tables of a destination and of one of its sinks.
@@ -42,18 +43,18 @@ func selectTables(tables []string, filter string) (tableSelection, error) {
 }
 
 // takes reports whether the patterns select a table.
-func (s tableSelection) takes(schema, table string, caseless bool) bool {
-	return !slices.ContainsFunc(s.lists, func(f *tablefilter.Filter) bool { return !f.For(caseless).Match(schema, table) })
+func (s tableSelection) takes(name tablename.Ref) bool {
+	return !slices.ContainsFunc(s.lists, func(f *tablefilter.Filter) bool { return !f.MatchRef(name) })
 }
 
 // publishes reports whether the patterns select a table, and its lineage does not hold it back.
 func (s tableSelection) publishes(t *event.Table, rules *transform.Program) bool {
-	return s.takes(t.Schema, t.Name, t.Caseless) && rules.Hold(t, s.exclusions) == nil
+	return s.takes(t.Ref()) && rules.Hold(t, s.exclusions) == nil
 }
 
 // takes reports whether the sink's patterns select a table.
-func (c *compiled) takes(schema, table string, caseless bool) bool {
-	return c.tables.takes(schema, table, caseless)
+func (c *compiled) takes(name tablename.Ref) bool {
+	return c.tables.takes(name)
 }
 
 // successorPublishes reports whether a replay's newer settings publish a table.
@@ -63,7 +64,9 @@ func (c *compiled) successorPublishes(t *event.Table) bool {
 
 // concerns reports whether a statement may be about tables that the sink takes.
 func (c *compiled) concerns(s *event.Statement) bool {
-	return s.Concerns(func(schema, table string) bool { return c.takes(schema, table, s.Caseless) }, func(schema string) bool {
+	return s.Concerns(func(schema, table string) bool {
+		return c.takes(tablename.Ref{Schema: schema, Table: table, Caseless: s.Caseless})
+	}, func(schema string) bool {
 		return !slices.ContainsFunc(c.tables.lists, func(f *tablefilter.Filter) bool { return !f.For(s.Caseless).MatchSchema(schema) })
 	})
 }

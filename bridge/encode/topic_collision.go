@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Kafka refuses to create crm_eu.orders if crm.eu_orders exists, because its metrics replace each
@@ -19,10 +20,10 @@ import (
 func FoldKafkaTopic(topic string) string { return strings.ReplaceAll(topic, ".", "_") }
 
 // CollisionFix returns the advice for a table whose topic collides with another one.
-func CollisionFix(schema, table, topic string) string {
+func CollisionFix(table tablename.Name, topic string) string {
 	// The checksum also keeps three colliding names apart. With it, 240 characters reach Kafka's limit.
 	name := fmt.Sprintf("%.240s_%08x", topic, crc32.ChecksumIEEE([]byte(topic)))
-	return fmt.Sprintf("add this as the sink's first entry in routes: {table: %q, topic: %q}", tablefilter.Literal(schema, table), name)
+	return fmt.Sprintf("add this as the sink's first entry in routes: {table: %q, topic: %q}", tablefilter.Literal(table), name)
 }
 
 // stopAtCollision replaces the general advice of a sink that cannot create a table's topic
@@ -31,6 +32,6 @@ func stopAtCollision(t *event.Table, topic string, err error) error {
 	if errcode.Of(err) != errcode.KafkaTopicName {
 		return err
 	}
-	return &StopError{Code: errcode.KafkaTopicName, Table: t.Schema + "." + t.Name, Err: errors.New(errcode.Flatten(err).Problem),
-		Fix: CollisionFix(t.Schema, t.Name, topic)}
+	return &StopError{Code: errcode.KafkaTopicName, Table: t.FullName(), Err: errors.New(errcode.Flatten(err).Problem),
+		Fix: CollisionFix(t.TableName(), topic)}
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const createUsers = "CREATE TABLE users (id INT, ssn VARCHAR(9), name TEXT)"
@@ -94,7 +94,7 @@ func TestGuessMeetsUnsuitableType(t *testing.T) {
 	r.log("%s; CREATE TABLE bak (id INT, ssn VARCHAR(9))"+selected+"; ALTER TABLE bak MODIFY ssn INT", createUsers)
 	r.restart()
 	table := &event.Table{Schema: "shop", Name: "bak", Columns: []event.Column{textColumn("id", 9), {Name: "ssn", Type: event.TypeLong}}}
-	table.Lineage = r.view.Lineage(ddl.Name{Schema: "shop", Table: "bak"})
+	table.Lineage = r.view.Lineage(tablename.Name{Schema: "shop", Table: "bak"})
 	r.must(table.Compile())
 	p := compile(t, Rules{Columns: []ColumnRule{{Table: "shop.users", Truncate: map[string]int{"ssn": 2}}}})
 	bound, err := p.Columns(table, []int{0}, Routing{})
@@ -123,7 +123,7 @@ func TestGuessHidesKey(t *testing.T) {
 	} {
 		c.rule.Table = "shop.users"
 		table := &event.Table{Schema: "shop", Name: c.table, Columns: []event.Column{textColumn("id", 9), textColumn("ssn", 9)}}
-		table.Lineage = r.view.Lineage(ddl.Name{Schema: "shop", Table: c.table})
+		table.Lineage = r.view.Lineage(tablename.Name{Schema: "shop", Table: c.table})
 		r.must(table.Compile())
 		if got := compile(t, Rules{Columns: []ColumnRule{c.rule}}).GuessHidesKey(table, []int{1}); got != c.want {
 			t.Errorf("%s with %+v: got %t", c.table, c.rule, got)

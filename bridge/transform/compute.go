@@ -141,7 +141,7 @@ func (p *Program) bindInputs(c *computed, t *event.Table, selectors []selector) 
 
 // hidesByName reports whether the table's own rules hide a column of that name, whatever its lineage is.
 func (p *Program) hidesByName(t *event.Table, column string) bool {
-	return p.namedTreatment(&event.Table{Schema: t.Schema, Name: t.Name, Caseless: t.Caseless}, column).action != included
+	return p.namedTreatment(event.TableOf(t.Ref()), column).action != included
 }
 
 // keepsResult is stricter than keeps: an include names a source column, not what replaces it.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func excludeFromUsers(columns string) Rules {
@@ -41,7 +42,7 @@ func TestInputsOfAnyName(t *testing.T) {
 		r := &savedReader{t: t}
 		r.restart()
 		columns := []ddl.ShownColumn{{Name: "id"}, {Name: name}, {Name: "g", Generation: "lower(" + shown + ")"}}
-		r.history.ShowGenerated(ddl.Name{Schema: "shop", Table: "users"}, ddl.ShownGenerated(columns, ddl.Server{Version: 80400}))
+		r.history.ShowGenerated(tablename.Name{Schema: "shop", Table: "users"}, ddl.ShownGenerated(columns, ddl.Server{Version: 80400}))
 		if got := r.published(compile(t, excludeFromUsers(name)), "users", "id", name, "g"); !slices.Equal(got, list("id")) {
 			t.Errorf("%s: %q are published", name, got)
 		}

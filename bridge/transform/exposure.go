@@ -8,6 +8,7 @@ import (
 	"unique"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // ExposureFix goes with the findings of an [Exposures].
@@ -26,7 +27,7 @@ const (
 type Exposures struct {
 	p         *Program
 	protected map[string]string // the rule's location, by column name in lower case; it outlasts the table
-	tables    map[event.Name]tableExposure
+	tables    map[tablename.Name]tableExposure
 }
 
 type tableExposure struct {
@@ -38,7 +39,7 @@ type tableExposure struct {
 // Exposures returns a search for what escapes the column rules of p. Those of the
 // destination only count as protection.
 func (p *Program) Exposures() *Exposures {
-	x := &Exposures{p: p, protected: map[string]string{}, tables: map[event.Name]tableExposure{}}
+	x := &Exposures{p: p, protected: map[string]string{}, tables: map[tablename.Name]tableExposure{}}
 	for _, r := range p.columns {
 		for _, s := range r.selectors {
 			if s.action != included { // the account may not see the column
@@ -77,16 +78,12 @@ func (x *Exposures) Add(t *event.Table, published bool) {
 		}
 		summary.published = append(summary.published, unique.Make(strings.ToLower(column)))
 	}
-	name := event.Name{Schema: t.Schema, Name: t.Name}
-	if t.Caseless { // as statements report it
-		name = event.Name{Schema: strings.ToLower(t.Schema), Name: strings.ToLower(t.Name)}
-	}
-	x.tables[name] = summary
+	x.tables[t.Ref().Folded()] = summary // as statements report it
 }
 
 // Forget removes the tables that may have changed.
-func (x *Exposures) Forget(changed func(event.Name) bool) {
-	maps.DeleteFunc(x.tables, func(n event.Name, _ tableExposure) bool { return changed(n) })
+func (x *Exposures) Forget(changed func(tablename.Name) bool) {
+	maps.DeleteFunc(x.tables, func(n tablename.Name, _ tableExposure) bool { return changed(n) })
 }
 
 // tookOverName reports whether a column is protected only by its lineage, under a name that
@@ -107,7 +104,7 @@ func (x *Exposures) Findings() (found []string) {
 	for table, summary := range x.tables {
 		for _, column := range summary.published {
 			if name := column.Value(); x.protected[name] != "" {
-				exposed[name] = append(exposed[name], table.Schema+"."+table.Name)
+				exposed[name] = append(exposed[name], table.String())
 			}
 		}
 	}

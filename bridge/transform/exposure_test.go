@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestExposures(t *testing.T) {
@@ -37,7 +37,7 @@ func TestExposures(t *testing.T) {
 		if got := x.Findings(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-		x.Forget(func(n event.Name) bool { return n.Name != "private" })
+		x.Forget(func(n tablename.Name) bool { return n.Table != "private" })
 		if got := x.Findings(); len(got) > 0 {
 			t.Errorf("%s: dropped tables have %q", name, got)
 		}

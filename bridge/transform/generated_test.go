@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -65,7 +66,7 @@ func TestGeneratedColumnsFollowStatements(t *testing.T) {
 				r := &savedReader{t: t, ruled: pattern}
 				r.log("%s", creation)
 				r.restart()
-				r.history.ShowGenerated(ddl.Name{Schema: "shop", Table: "users"}, ddl.Generated{"g": {"email"}})
+				r.history.ShowGenerated(tablename.Name{Schema: "shop", Table: "users"}, ddl.Generated{"g": {"email"}})
 				r.log("%s", c.script)
 				r.catchUp()
 				p := compile(t, Rules{Columns: []ColumnRule{{Table: pattern, Exclude: list("email"), IfExists: true}}})

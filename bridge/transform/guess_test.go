@@ -10,11 +10,12 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
-func nameOf(full string) ddl.Name {
+func nameOf(full string) tablename.Name {
 	database, table, _ := strings.Cut(full, ".")
-	return ddl.Name{Schema: database, Table: table}
+	return tablename.Name{Schema: database, Table: table}
 }
 
 // outline returns a table with its newest lineage.
@@ -98,7 +99,7 @@ func TestDumpKeepsTheRulesOfItsTable(t *testing.T) {
 
 // I16: a backup is protected, although it was made before the first start.
 func TestFirstStartFindsCopies(t *testing.T) {
-	defs := map[ddl.Name]*ddl.Table{}
+	defs := map[tablename.Name]*ddl.Table{}
 	want := map[string]string{}
 	for _, c := range [][3]string{
 		{"shop.cards", "id name"}, {"shop.cards_bak", "id name", allKinds}, {"shop._cards_del", "id name day", allKinds},
@@ -113,14 +114,14 @@ func TestFirstStartFindsCopies(t *testing.T) {
 	}
 	delete(want, "shop.cards")
 	catalog := schema.Catalog{
-		Tables: func() (names []ddl.Name, _ error) {
+		Tables: func() (names []tablename.Name, _ error) {
 			for n := range defs {
 				names = append(names, n)
 			}
 			return names, nil
 		},
-		Captured:    func(n ddl.Name) bool { return n.Table != "cards" },
-		Definitions: func(func(string) bool) (map[ddl.Name]*ddl.Table, error) { return defs, nil },
+		Captured:    func(n tablename.Name) bool { return n.Table != "cards" },
+		Definitions: func(func(string) bool) (map[tablename.Name]*ddl.Table, error) { return defs, nil },
 	}
 	r := protecting(t, "shop.cards")
 	for range 2 { // as after a crash before the first cursor
@@ -141,12 +142,12 @@ func TestFirstStartFindsCopies(t *testing.T) {
 
 // seeEmpty answers the query for empty tables at the end of the binlog. meanwhile precedes the answer.
 func (r *savedReader) seeEmpty(table string, meanwhile func()) {
-	r.must(r.history.FindEmpty(r.history, func(wanted func(ddl.Name) bool) ([]ddl.Name, event.Position, error) {
+	r.must(r.history.FindEmpty(r.history, func(wanted func(tablename.Name) bool) ([]tablename.Name, event.Position, error) {
 		if !wanted(nameOf(table)) {
 			r.t.Fatalf("%s is not asked for", table)
 		}
 		meanwhile()
-		return []ddl.Name{nameOf(table)}, after(len(r.binlog)), nil
+		return []tablename.Name{nameOf(table)}, after(len(r.binlog)), nil
 	}))
 }
 

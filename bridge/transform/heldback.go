@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Exclusions and filters follow a table's rows into its copies, and through renames (I16). A copy is
@@ -43,24 +44,24 @@ type Hold struct {
 func (x Exclusions) Hold(t *event.Table) *Hold {
 	for _, list := range x {
 		excluded, named := list.excluded.For(t.Caseless), list.named.For(t.Caseless)
-		if named.Match(t.Schema, t.Name) {
+		if named.MatchName(t.TableName()) {
 			continue
 		}
 		if hold := list.holdSuspect(t); hold != nil {
 			return hold
 		}
 		original, found := t.Origin(event.OriginSearch{
-			Wanted: func(n event.Name) bool { return excluded.Match(n.Schema, n.Name) },
-			EndsAt: func(n event.Name) bool { return named.Match(n.Schema, n.Name) },
+			Wanted: func(n tablename.Name) bool { return excluded.MatchName(n) },
+			EndsAt: func(n tablename.Name) bool { return named.MatchName(n) },
 
 			SkipsEmpty: true,
 		})
 		if found {
-			pattern := tablefilter.Literal(t.Schema, t.Name)
-			written, only := tablefilter.Only(excluded, original.Schema, original.Name)
+			pattern := tablefilter.Literal(t.TableName())
+			written, only := tablefilter.Only(excluded, original)
 			return &Hold{
-				Original: original.Schema + "." + original.Name,
-				Reason:   fmt.Sprintf("it was copied or renamed from the excluded table %s.%s, or created with its columns", original.Schema, original.Name),
+				Original: original.String(),
+				Reason:   fmt.Sprintf("it was copied or renamed from the excluded table %s, or created with its columns", original),
 				Fix: fmt.Sprintf("add %q to the end of the %s's tables to exclude it too, or %q to publish it", "!"+pattern, list.owner, pattern) +
 					fmt.Sprintf("; to publish all such tables, change %q to %q", written, only),
 			}
@@ -89,10 +90,10 @@ func (p *Program) Hold(t *event.Table, x Exclusions) *Hold {
 			if lacking < 0 || exempt {
 				continue
 			}
-			pattern := tablefilter.Literal(t.Schema, t.Name)
+			pattern := tablefilter.Literal(t.TableName())
 			return &Hold{
-				Original: r.original.Schema + "." + r.original.Name,
-				Reason:   fmt.Sprintf("it lacks column %s of the filter that it inherits from %s.%s", condition.columns[lacking], r.original.Schema, r.original.Name),
+				Original: r.original.String(),
+				Reason:   fmt.Sprintf("it lacks column %s of the filter that it inherits from %s", condition.columns[lacking], r.original),
 				Fix:      fmt.Sprintf("add %q to the end of the sink's tables to exclude it, or %s to its filters to publish it", "!"+pattern, releaseLine(t)),
 			}
 		}
@@ -103,7 +104,7 @@ func (p *Program) Hold(t *event.Table, x Exclusions) *Hold {
 // releaseLine returns the entry that releases a table from filters, and the one for all of its kind if that differs.
 func releaseLine(t *event.Table) string {
 	const entry = "{table: %q, inherit: false}"
-	pattern, family := tablefilter.Literal(t.Schema, t.Name), tablefilter.Family(t.Schema, t.Name)
+	pattern, family := tablefilter.Literal(t.TableName()), tablefilter.Family(t.TableName())
 	if family == pattern {
 		return fmt.Sprintf(entry, pattern)
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -36,7 +36,7 @@ func newRowReader(t *testing.T) *savedReader {
 
 // treatment returns what a sink does with the rows of a captured table.
 func (r *savedReader) treatment(p *Program, name, columns string) string {
-	table := &event.Table{Schema: "shop", Name: name, Lineage: r.view.Lineage(ddl.Name{Schema: "shop", Table: name})}
+	table := &event.Table{Schema: "shop", Name: name, Lineage: r.view.Lineage(tablename.Name{Schema: "shop", Table: name})}
 	for column := range strings.FieldsSeq(columns) {
 		table.Columns = append(table.Columns, textColumn(column, 10))
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A column rule follows the data (I16: a protected value is never published under another name).
@@ -64,7 +65,7 @@ func (p *Program) rulesOf(t *event.Table) (own, inherited []*columnRule) {
 
 // tableOf returns the table that an alias of t names.
 func tableOf(a event.Alias, t *event.Table) *event.Table {
-	return &event.Table{Schema: a.Schema, Name: a.Table, Caseless: t.Caseless}
+	return event.TableOf(a.TableName().WithCaseless(t.Caseless))
 }
 
 // namedSelectors returns the selectors of the columns that rules name, under any of their names.
@@ -94,7 +95,7 @@ func inheritColumn(all []selector, t *event.Table, column string, own, inherited
 	// An inherited include list must not hide the columns that the copy has added, so it is not
 	// applied as a list. It omits this column unless some entry for the same original names it.
 	var omissions []selector
-	listedIn := map[event.Name]bool{} // the include list of one original does not widen another's
+	listedIn := map[tablename.Name]bool{} // the include list of one original does not widen another's
 	aliases := t.Aliases(column)
 	for _, r := range slices.Concat(own, inherited) {
 		isOwn := slices.Contains(own, r)
@@ -108,7 +109,7 @@ func inheritColumn(all []selector, t *event.Table, column string, own, inherited
 				switch {
 				case s.action == included && !isOwn: // an inherited include list
 					if named {
-						listedIn[event.Name{Schema: a.Schema, Name: a.Table}] = true
+						listedIn[a.TableName()] = true
 					} else if !a.Added { // it hides only what it hid in the original
 						omissions = append(omissions, selector{action: omitted, rule: r, via: &a})
 					}
@@ -119,7 +120,7 @@ func inheritColumn(all []selector, t *event.Table, column string, own, inherited
 		}
 	}
 	for _, s := range slices.Backward(omissions) {
-		if !listedIn[event.Name{Schema: s.via.Schema, Name: s.via.Table}] {
+		if !listedIn[s.via.TableName()] {
 			add(s.treatment, *s.via, column)
 			break
 		}
@@ -160,7 +161,7 @@ func (p *Program) inheritedSelectors(t *event.Table) iter.Seq2[selector, string]
 // Inherited describes the protection that t has only through its lineage.
 func (p *Program) Inherited(t *event.Table) (notes []string) {
 	for s, column := range p.inheritedSelectors(t) {
-		note := fmt.Sprintf("%s covers column %s through %s.%s.%s", s.rule.locate(actionFields[s.action]), column, s.via.Schema, s.via.Table, s.via.Column)
+		note := fmt.Sprintf("%s covers column %s through %s.%s", s.rule.locate(actionFields[s.action]), column, s.via.TableName(), s.via.Column)
 		if s.guessed {
 			note += guessNote
 		}

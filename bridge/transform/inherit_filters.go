@@ -8,12 +8,13 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // inheritedFilter is a filter that matches a table's original, but not the table.
 type inheritedFilter struct {
 	*filterRule
-	original event.Name
+	original tablename.Name
 }
 
 // filtersOf returns the filters that apply to a table.
@@ -43,8 +44,8 @@ func (p *Program) InheritsFilter(t *event.Table) bool { return len(p.inheritedFi
 
 // inheritedFilters omits those that the table's own filters repeat.
 func (p *Program) inheritedFilters(t *event.Table) (all []inheritedFilter) {
-	named := func(n event.Name) *event.Table {
-		return &event.Table{Schema: n.Schema, Name: n.Name, Caseless: t.Caseless}
+	named := func(n tablename.Name) *event.Table {
+		return event.TableOf(n.WithCaseless(t.Caseless))
 	}
 	if p.byName || p.releasedFromFilters(t) {
 		return nil
@@ -55,8 +56,8 @@ func (p *Program) inheritedFilters(t *event.Table) (all []inheritedFilter) {
 			continue
 		}
 		search := event.OriginSearch{
-			Wanted: func(n event.Name) bool { return r.matches(named(n)) },
-			EndsAt: func(n event.Name) bool { return p.releasedFromFilters(named(n)) },
+			Wanted: func(n tablename.Name) bool { return r.matches(named(n)) },
+			EndsAt: func(n tablename.Name) bool { return p.releasedFromFilters(named(n)) },
 			// Rows that a condition hides stay hidden under any name. A skip alone works like an exclusion.
 			PastTakeovers: r.Where != "",
 			// Such a rule hides no rows. It keeps those of one table in its consumers, and a copy has its own.
@@ -64,7 +65,7 @@ func (p *Program) inheritedFilters(t *event.Table) (all []inheritedFilter) {
 		}
 		original, found := t.Origin(search)
 		for _, name := range toolcopy.Originals(t.Name) { // the migration may have begun before the first start
-			if n := (event.Name{Schema: t.Schema, Name: name}); !found && search.Wanted(n) {
+			if n := (tablename.Name{Schema: t.Schema, Table: name}); !found && search.Wanted(n) {
 				original = n
 				found = true
 			}
@@ -89,7 +90,7 @@ func (r FilterRule) selectsLike(other *filterRule) bool {
 // InheritedFilters describes the filters that t has only through its lineage.
 func (p *Program) InheritedFilters(t *event.Table) (notes []string) {
 	for _, r := range p.inheritedFilters(t) {
-		notes = append(notes, fmt.Sprintf("%s applies through %s.%s", r.locate("table"), r.original.Schema, r.original.Name))
+		notes = append(notes, fmt.Sprintf("%s applies through %s", r.locate("table"), r.original))
 	}
 	return notes
 }
@@ -100,7 +101,7 @@ func (p *Program) NewlyFiltered(t *event.Table) *Hold {
 		if r.protects(t) {
 			continue
 		}
-		line := fmt.Sprintf("table: %q", tablefilter.Literal(t.Schema, t.Name))
+		line := fmt.Sprintf("table: %q", tablefilter.Literal(t.TableName()))
 		if r.Where != "" {
 			line += fmt.Sprintf(", where: %q", r.Where)
 		}
@@ -111,8 +112,8 @@ func (p *Program) NewlyFiltered(t *event.Table) *Hold {
 			line += fmt.Sprintf(", skip_where: %q", r.SkipWhere)
 		}
 		return &Hold{
-			Original: r.original.Schema + "." + r.original.Name,
-			Reason:   fmt.Sprintf("it inherits the filter of %s.%s", r.original.Schema, r.original.Name),
+			Original: r.original.String(),
+			Reason:   fmt.Sprintf("it inherits the filter of %s", r.original),
 			Fix:      fmt.Sprintf("add {%s} to the sink's filters to filter it too, or %s to publish all its changes", line, releaseLine(t)),
 		}
 	}

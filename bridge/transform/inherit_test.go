@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // tableAfter returns a table, given as its name and columns, with its lineage
@@ -31,7 +32,7 @@ func tableAfter(t *testing.T, script, table string) *event.Table {
 	}
 	for i, sql := range strings.Split(script, "; ") {
 		if sql == "ROW" {
-			out.Lineage = v.Lineage(ddl.Name{Schema: out.Schema, Table: out.Name})
+			out.Lineage = v.Lineage(tablename.Name{Schema: out.Schema, Table: out.Name})
 		} else if err := v.Changed(&binlog.Statement{Text: []byte(sql), Schema: []byte("shop"), ServerUUID: "s", File: "binlog.000001", Start: uint64(100 + i)}); err != nil {
 			t.Fatal(err)
 		}

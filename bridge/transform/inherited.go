@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // An inherited rule changes what consumers get, although the file does not name the table. So it is shown
@@ -35,7 +36,7 @@ func (p *Program) inheritedRules(t *event.Table) (all []*entry) {
 
 // Inheritances calls report for each rule that published tables inherit.
 func (x *Exposures) Inheritances(report func(finding, fix string)) {
-	heirs := map[*entry][]event.Name{}
+	heirs := map[*entry][]tablename.Name{}
 	for table, summary := range x.tables {
 		for _, e := range summary.inherited {
 			heirs[e] = append(heirs[e], table)
@@ -44,12 +45,12 @@ func (x *Exposures) Inheritances(report func(finding, fix string)) {
 	for _, e := range slices.SortedFunc(maps.Keys(heirs), func(a, b *entry) int { return strings.Compare(a.key, b.key) }) {
 		var names []string
 		for _, n := range heirs[e] {
-			names = append(names, n.Schema+"."+n.Name)
+			names = append(names, n.String())
 		}
 		first := heirs[e][slices.Index(names, slices.Min(names))]
 		list, _, _ := strings.Cut(e.key, "[")
 		report(fmt.Sprintf("%s is for %s, and is inherited by %s", e.locateKey(e.key), strings.Join(e.tables.Patterns(), ""), ListTables(names)),
-			fmt.Sprintf("to confirm that, repeat the rule for %q; to end it, add {table: %[1]q, inherit: false} to %s", tablefilter.Family(first.Schema, first.Name), list))
+			fmt.Sprintf("to confirm that, repeat the rule for %q; to end it, add {table: %[1]q, inherit: false} to %s", tablefilter.Family(first), list))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -42,7 +43,7 @@ func after(statements int) event.Position {
 func (r *savedReader) Here() (event.Position, error)        { return after(r.read), nil }
 func (r *savedReader) Load(context.Context) ([]byte, error) { return r.saved, nil }
 
-func (r *savedReader) Describe(ddl.Name) (*ddl.Table, event.Position, error) {
+func (r *savedReader) Describe(tablename.Name) (*ddl.Table, event.Position, error) {
 	return nil, event.Position{}, schema.ErrNoTable
 }
 
@@ -77,8 +78,8 @@ func (r *savedReader) restart() {
 	r.history.SetRules(schema.Rules{Columns: list(cmp.Or(r.ruled, "shop.users")), Filters: r.filtered, Lists: r.lists})
 	r.must(r.history.Load(r.t.Context()))
 	r.read = r.cursor
-	begin := func() (map[ddl.Name]*ddl.Table, event.Position, error) {
-		return map[ddl.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}}, after(0), nil
+	begin := func() (map[tablename.Name]*ddl.Table, event.Position, error) {
+		return map[tablename.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}}, after(0), nil
 	}
 	var err error
 	options := schema.ViewOptions{Source: r, Server: ddl.Server{Version: 80033}, Scope: func(name string) bool { return name != "crm" }}
@@ -121,7 +122,7 @@ func (r *savedReader) catchUp() {
 
 // published returns those of a table's columns that a sink would publish unchanged.
 func (r *savedReader) published(p *Program, name string, columns ...string) (plain []string) {
-	table := &event.Table{Schema: "shop", Name: name, Lineage: r.view.Lineage(ddl.Name{Schema: "shop", Table: name})}
+	table := &event.Table{Schema: "shop", Name: name, Lineage: r.view.Lineage(tablename.Name{Schema: "shop", Table: name})}
 	for _, column := range columns {
 		table.Columns = append(table.Columns, textColumn(column, 10))
 	}

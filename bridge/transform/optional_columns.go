@@ -40,7 +40,7 @@ func (p *Program) OptionalColumns(t *event.Table) (all []OptionalColumn) {
 			c := OptionalColumn{Name: name}
 			if FindColumn(t, name) < 0 {
 				c.Lost = r.errorf("if_exists", `the table has lost column %q`, name).
-					WithFixf(`after a rename, filter on the new name, or hidden rows are published; also add the filter {table: %q, where: "true"}`, t.Schema+"."+t.Name)
+					WithFixf(`after a rename, filter on the new name, or hidden rows are published; also add the filter {table: %q, where: "true"}`, t.FullName())
 			}
 			all = append(all, c)
 		}

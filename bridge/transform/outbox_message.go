@@ -125,7 +125,7 @@ func (o *Outbox) envelopeSchema(r *event.Row, payload []byte) []byte {
 	for _, c := range o.envelope {
 		schema = nameField(append(append(schema, ','), c.schema...), c.name)
 	}
-	name, _ := o.AppendRoute([]byte(o.SchemaPrefix+"."+r.Table.Schema+"."+r.Table.Name+"."), r) // it has chosen the topic
+	name, _ := o.AppendRoute([]byte(o.SchemaPrefix+"."+r.Table.FullName()+"."), r) // it has chosen the topic
 	return append(jsonwrite.AppendString(append(schema, `],"optional":false,"name":`...), append(name, ".Value"...)), '}')
 }
 

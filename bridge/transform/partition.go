@@ -115,7 +115,7 @@ func (r *partitionRule) bind(by string, t *event.Table, key []int) *Partitioner 
 	if r.Hash == "canal_no_database" {
 		database = nil
 	}
-	p := &Partitioner{rule: r, seed: javaHash(database), constant: []byte(t.Schema + "." + t.Name)}
+	p := &Partitioner{rule: r, seed: javaHash(database), constant: []byte(t.FullName())}
 	switch {
 	case by == "database":
 		p.constant = database

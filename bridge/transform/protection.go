@@ -148,7 +148,7 @@ func (x *Protection) Suspects(t *event.Table, absent bool) Suspicion {
 	if !x.publishes(t) || x.Holds(t) {
 		return Unrelated
 	}
-	similar := tablefilter.NearMiss(x.Pattern, t.Schema, t.Name)
+	similar := tablefilter.NearMiss(x.Pattern, t.TableName())
 	if x.hasRule == nil {
 		namesake := x.Misplaced && tablefilter.MatchesInAnyDatabase(x.Pattern, t.Name)
 		misspelled := similar && absent
@@ -199,7 +199,7 @@ func hasColumn(t *event.Table, name string) bool {
 
 // Explain returns the error for a table that the protection suspects.
 func (x *Protection) Explain(t *event.Table, why Suspicion) error {
-	name := tablefilter.Literal(t.Schema, t.Name)
+	name := tablefilter.Literal(t.TableName())
 	if x.Misplaced {
 		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s is in a database that is not captured, but the published table %s has its name", x.locateKey(x.key), x.Pattern, name).
 			WithFixf("write %q; or, if that table should be published, append %q to this list", "!"+name, name)

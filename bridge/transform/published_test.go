@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // entries turns "a", "b" into {a: b}.
@@ -120,7 +121,7 @@ func TestPublishedNames(t *testing.T) {
 // guessedCopy is the lineage of a table that only resembles shop.t.
 type guessedCopy struct{}
 
-func (guessedCopy) Origin(event.OriginSearch) (event.Name, bool) { return event.Name{}, false }
+func (guessedCopy) Origin(event.OriginSearch) (tablename.Name, bool) { return tablename.Name{}, false }
 
 func (guessedCopy) Aliases(column string) []event.Alias {
 	return []event.Alias{{Schema: "shop", Table: "t", Column: column, Guessed: true}}

@@ -73,7 +73,7 @@ func (p *Program) Route(t *event.Table, destination, defaultTopic string, namer 
 	for _, r := range p.routes {
 		var groups []string
 		if r.Regex != "" {
-			groups = r.regex.FindStringSubmatch(t.Schema + "." + t.Name)
+			groups = r.regex.FindStringSubmatch(t.FullName())
 		} else if r.TopicRegex != "" {
 			groups = r.regex.FindStringSubmatch(local)
 		}

@@ -113,11 +113,11 @@ func (e *entry) setTables(pattern string, compile func(string) (*tablefilter.Fil
 
 // missesByCase reports whether the rule matches t only because it is protective.
 func (e *entry) missesByCase(t *event.Table) bool {
-	return e.tables != nil && !t.Caseless && tablefilter.CaseMiss(e.tables, t.Schema, t.Name) != ""
+	return e.tables != nil && !t.Caseless && tablefilter.CaseMiss(e.tables, t.TableName()) != ""
 }
 
 func (e *entry) matches(t *event.Table) bool {
-	return e.tables == nil || e.tables.For(t.Caseless).Match(t.Schema, t.Name)
+	return e.tables == nil || e.tables.MatchRef(t.Ref())
 }
 
 // protects is like matches, but includes a table's migration copies, which hold

@@ -35,7 +35,7 @@ func (x *Protection) Holds(t *event.Table) bool {
 		return !x.accepts(t)
 	}
 	// A mark has no position, and earlier rows may be from before the table got those columns.
-	resembles := len(t.Columns) == 0 || x.hasColumns(t) || tablefilter.NearMiss(x.Pattern, t.Schema, t.Name)
+	resembles := len(t.Columns) == 0 || x.hasColumns(t) || tablefilter.NearMiss(x.Pattern, t.TableName())
 	return resembles && !x.isProtected(t)
 }
 
@@ -49,7 +49,7 @@ func (p *Program) holdSuspect(t *event.Table) *Hold {
 			return &Hold{
 				Reason: fmt.Sprintf("the rule for %s had no table, and may have been meant for this one", x.Pattern),
 				Fix: fmt.Sprintf("write table: %q in that rule to protect this table, or add if_exists: true to publish it as it is",
-					tablefilter.Literal(t.Schema, t.Name)),
+					tablefilter.Literal(t.TableName())),
 			}
 		}
 	}
@@ -64,7 +64,7 @@ func (l tableList) holdSuspect(t *event.Table) *Hold {
 	}
 	for _, pattern := range l.excluded.Patterns() {
 		if slices.Contains(marks, protectionID(pattern)) {
-			name := tablefilter.Literal(t.Schema, t.Name)
+			name := tablefilter.Literal(t.TableName())
 			return &Hold{
 				Reason: fmt.Sprintf("the exclusion of %s had no captured table, and may have been meant for this one", pattern),
 				Fix:    fmt.Sprintf("add %q to the end of the %s's tables to exclude it too, or %q to publish it", "!"+name, l.owner, name),

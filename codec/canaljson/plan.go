@@ -49,6 +49,6 @@ func (c *Codec) plan(t *event.Table) (*plan, int) {
 	p.database = fmt.Appendf(nil, `],"database":%s,"es":`, jsonwrite.Quote(t.Schema))
 	p.types = fmt.Appendf(nil, `,"isDdl":false,"mysqlType":{%s},"old":`, strings.Join(mysqlTypes, ","))
 	p.table = fmt.Appendf(nil, `,"pkNames":%s,"sql":"","sqlType":{%s},"table":%s,"ts":`, pkNames, strings.Join(sqlTypes, ","), jsonwrite.Quote(t.Name))
-	p.noKey = []byte(t.Schema + "." + t.Name)
+	p.noKey = []byte(t.FullName())
 	return p, weight + len(p.database) + len(p.types) + len(p.table) + len(p.noKey)
 }

@@ -272,7 +272,7 @@ var eventTypes = [...]canalwire.EventType{event.Insert: canalwire.Insert, event.
 // openRows begins the entry of row changes, up to the first row.
 func (c *Codec) openRows(dst []byte, e *event.Event, p *plan, op event.Op, rows uint64) (_ []byte, store int, err error) {
 	if op < event.Insert || op > event.Delete {
-		return nil, 0, fmt.Errorf("canal-protobuf: table %s.%s: unknown operation %d", e.Table.Schema, e.Table.Name, op)
+		return nil, 0, fmt.Errorf("canal-protobuf: table %s: unknown operation %d", e.Table.FullName(), op)
 	}
 	kind := eventTypes[op]
 	dst, header := appendHeader(dst, e)

@@ -387,7 +387,7 @@ func (f Format) errors(t *testing.T) {
 	if err == nil || out != nil {
 		t.Fatalf("got %q, %v; want an error and no message", out, err)
 	}
-	for _, want := range []string{tab.Schema + "." + tab.Name, `"dc"`, "binlog.000007:4551", "812"} {
+	for _, want := range []string{tab.FullName(), `"dc"`, "binlog.000007:4551", "812"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error does not name %s: %v", want, err)
 		}

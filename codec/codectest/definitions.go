@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // nobody is a schema.Source that knows nothing.
@@ -16,7 +17,7 @@ type nobody struct{}
 
 func (nobody) Here() (event.Position, error) { return event.Position{}, errors.New("nobody knows") }
 
-func (nobody) Describe(ddl.Name) (*ddl.Table, event.Position, error) {
+func (nobody) Describe(tablename.Name) (*ddl.Table, event.Position, error) {
 	return nil, event.Position{}, errors.New("nobody knows")
 }
 
@@ -39,8 +40,8 @@ func Statements(t testing.TB, database string, statements ...string) []*event.Ev
 	t.Helper()
 	start := event.Position{File: "binlog.000007", Offset: 4, ServerUUID: Txn.ServerUUID}
 	view, err := schema.NewHistory(kept{}).Open(start, schema.ViewOptions{Source: nobody{}, Server: ddl.Server{Version: 90700}}, schema.Opening{
-		Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) {
-			return map[ddl.Name]*ddl.Table{{Schema: database}: {Charset: "utf8mb4"}}, start, nil
+		Begin: func() (map[tablename.Name]*ddl.Table, event.Position, error) {
+			return map[tablename.Name]*ddl.Table{{Schema: database}: {Charset: "utf8mb4"}}, start, nil
 		},
 	})
 	if err != nil {

@@ -404,7 +404,7 @@ func (c *Codec) appendDDL(dst []byte, e *event.Event, sql []byte, definitions bo
 			id := identifier(change.Schema) + "." + identifier(change.Name)
 			dst = fmt.Appendf(dst, `%s{"type":"%s","id":%s,"table":`, comma, kind, jsonwrite.Quote(id))
 			at := len(dst)
-			if _, after := e.Stmt.Definition(change.Schema, change.Name); definitions && after != nil {
+			if _, after := e.Stmt.Definition(change.Target()); definitions && after != nil {
 				dst = appendDefinition(dst, after)
 			}
 			if n := len(dst) - at; n == 0 || n > room {

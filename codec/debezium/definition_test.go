@@ -140,7 +140,7 @@ func TestDefinitions(t *testing.T) {
 	var defined []event.Defined
 	for i := range 20 {
 		list = append(list, fmt.Sprintf("a%d TO b%d", i, i))
-		defined = append(defined, event.Defined{Schema: "shop", Name: fmt.Sprint("b", i), After: wide})
+		defined = append(defined, event.Defined{Schema: "shop", Table: fmt.Sprint("b", i), After: wide})
 	}
 	e := codectest.DDL("shop", "RENAME TABLE "+strings.Join(list, ", "))
 	e.Stmt.Defined = defined

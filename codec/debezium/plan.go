@@ -240,7 +240,7 @@ func (c *Codec) newMember(col *column) jsonvalue.Member {
 
 // recordName returns the name of a schema. routed, if set, replaces the default topic.
 func (c *Codec) recordName(t *event.Table, routed, suffix string) string {
-	return c.schemaNames.Schema(schemaName(cmp.Or(routed, c.name+"."+t.Schema+"."+t.Name)) + "." + suffix)
+	return c.schemaNames.Schema(schemaName(cmp.Or(routed, c.name+"."+t.FullName())) + "." + suffix)
 }
 
 // appendRowSchema appends a struct of the columns and further fields, without its closing brace.

@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Options configures a [Codec].
@@ -390,16 +391,16 @@ func (c *Codec) AppendBareDDL(dst []byte, e *event.Event) []byte {
 
 func (c *Codec) appendDDL(dst []byte, e *event.Event, sql []byte, definitions bool) []byte {
 	first := e.Stmt.First()
-	name := event.Name{Schema: cmp.Or(first.Schema, e.Schema)}
+	name := tablename.Name{Schema: cmp.Or(first.Schema, e.Schema)}
 	switch {
-	case first.Old != (event.Name{}):
+	case first.Old != (tablename.Name{}):
 		name = first.Old
 	case first.Object == event.ObjectTable || first.Object == event.ObjectTemporary:
-		name.Name = first.Name
+		name.Table = first.Name
 	}
 	dst = fmt.Appendf(dst, `{"type":"%s","database":%s`, ddlType(first), jsonwrite.Quote(name.Schema))
-	if name.Name != "" {
-		dst = fmt.Appendf(dst, `,"table":%s`, jsonwrite.Quote(name.Name))
+	if name.Table != "" {
+		dst = fmt.Appendf(dst, `,"table":%s`, jsonwrite.Quote(name.Table))
 	}
 	if definitions && first.Object == event.ObjectTable {
 		dst = appendDefinitions(dst, e.Stmt, name)

@@ -7,19 +7,20 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // appendDefinitions appends old, what an altered table was, and def, what the statement made of it, as far as they are known.
-func appendDefinitions(dst []byte, s *event.Statement, name event.Name) []byte {
+func appendDefinitions(dst []byte, s *event.Statement, name tablename.Name) []byte {
 	to := name
 	for i := range s.Changes {
 		if c := &s.Changes[i]; c.Action == event.ActionRename && c.Old == to {
-			to = event.Name{Schema: c.Schema, Name: c.Name}
+			to = c.Target()
 		}
 	}
 	at := len(dst)
-	before, _ := s.Definition(name.Schema, name.Name)
-	_, after := s.Definition(to.Schema, to.Name)
+	before, _ := s.Definition(name)
+	_, after := s.Definition(to)
 	switch s.First().Action {
 	case event.ActionCreate:
 		before = nil
@@ -39,9 +40,9 @@ func appendDefinitions(dst []byte, s *event.Statement, name event.Name) []byte {
 	return dst
 }
 
-func appendDefinition(dst []byte, d *event.Definition, name event.Name) []byte {
+func appendDefinition(dst []byte, d *event.Definition, name tablename.Name) []byte {
 	return fmt.Appendf(dst, `{"database":%s,"charset":%s,"table":%s,"columns":%s,"primary-key":%s}`,
-		jsonwrite.Quote(name.Schema), jsonwrite.QuoteOrNull(d.Charset), jsonwrite.Quote(name.Name),
+		jsonwrite.Quote(name.Schema), jsonwrite.QuoteOrNull(d.Charset), jsonwrite.Quote(name.Table),
 		jsonwrite.Array(d.Columns, columnDefinition), jsonwrite.Array(d.PrimaryKey(), jsonwrite.Quote))
 }
 

@@ -112,7 +112,7 @@ func TestDefinitions(t *testing.T) {
 		wide.Columns = append(wide.Columns, event.DefinedColumn{Name: fmt.Sprintf("%d_%s", i, strings.Repeat("n", 60)), Type: "int", SQLType: "int"})
 	}
 	e := codectest.DDL("shop", "CREATE TABLE t (a INT)")
-	e.Stmt.Defined = []event.Defined{{Schema: "shop", Name: "t", After: wide}}
+	e.Stmt.Defined = []event.Defined{{Schema: "shop", Table: "t", After: wide}}
 	if out, err := c.AppendDDL(nil, e); err != nil || len(out) > codec.MaxDefinitions {
 		t.Errorf("%d bytes, %v", len(out), err)
 	}

@@ -30,7 +30,7 @@ func (rr *rowsReader) findCascades(d *definition) (err error) {
 	if d.tableMap == nil {
 		return nil
 	}
-	if d.cascades, err = rr.opt.Cascades(d.schema, d.name); err != nil {
+	if d.cascades, err = rr.opt.Cascades(d.name.Schema, d.name.Table); err != nil {
 		return err
 	}
 	if d.parent = d.table; d.cascades != nil && d.table == nil {

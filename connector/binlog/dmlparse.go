@@ -3,22 +3,21 @@ package binlog
 import (
 	"slices"
 	"strings"
-)
 
-// tableName is a table as a statement names it. An empty schema means the
-// session's default database.
-type tableName struct{ schema, name string }
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
+)
 
 // tableReference is an entry of a FROM clause.
 type tableReference struct {
-	tableName
+	tablename.Name
 	alias string // the word after the name; it is a keyword if there is no alias
 }
 
 // written returns the tables that a statement writes directly. If a multi-table
 // statement does not qualify its targets, all its tables count. It returns
-// false if the text does not determine them, as for CALL.
-func written(text []byte, mode uint64) (tables []tableName, ok bool) {
+// false if the text does not determine them, as for CALL. An empty schema means
+// the session's default database.
+func written(text []byte, mode uint64) (tables []tablename.Name, ok bool) {
 	l := names{Rest: text, Mode: mode}
 	if l.next(); l.word() == "WITH" {
 		l.skipTo("UPDATE", "DELETE", "SELECT")
@@ -100,8 +99,8 @@ func (l *names) identifier() (string, bool) {
 }
 
 // name reads [schema.]table[.*].
-func (l *names) name() (t tableName, ok bool) {
-	if t.name, ok = l.identifier(); !ok {
+func (l *names) name() (t tablename.Name, ok bool) {
+	if t.Table, ok = l.identifier(); !ok {
 		return t, false
 	}
 	for string(l.tok) == "." {
@@ -110,20 +109,20 @@ func (l *names) name() (t tableName, ok bool) {
 			l.next()
 			return t, true
 		}
-		if t.schema != "" {
+		if t.Schema != "" {
 			return t, false
 		}
-		t.schema = t.name
-		if t.name, ok = l.identifier(); !ok {
+		t.Schema = t.Table
+		if t.Table, ok = l.identifier(); !ok {
 			return t, false
 		}
 	}
 	return t, true
 }
 
-func (l *names) one() ([]tableName, bool) {
+func (l *names) one() ([]tablename.Name, bool) {
 	t, ok := l.name()
-	return []tableName{t}, ok
+	return []tablename.Name{t}, ok
 }
 
 // skipItem skips a token, or a whole parenthesized group.
@@ -227,7 +226,7 @@ func (l *names) assignedTables() (qualifiers []string) {
 
 // deleteTargets parses "FROM table", "targets FROM tables" and
 // "FROM targets USING tables".
-func (l *names) deleteTargets() ([]tableName, bool) {
+func (l *names) deleteTargets() ([]tablename.Name, bool) {
 	from := l.word() == "FROM"
 	if from {
 		l.next()
@@ -238,7 +237,7 @@ func (l *names) deleteTargets() ([]tableName, bool) {
 		if !ok {
 			return nil, false
 		}
-		targets = append(targets, t.name)
+		targets = append(targets, t.Table)
 		w := l.keywordOrSign()
 		l.next()
 		switch w {
@@ -247,16 +246,16 @@ func (l *names) deleteTargets() ([]tableName, bool) {
 			refs, ok := l.references()
 			return resolveTargets(targets, refs), ok && len(refs) > 0
 		default:
-			return []tableName{t}, from && len(targets) == 1
+			return []tablename.Name{t}, from && len(targets) == 1
 		}
 	}
 }
 
 // resolveTargets returns the tables whose name or alias is among the targets.
 // It returns all tables unless every target is found.
-func resolveTargets(targets []string, refs []tableReference) (tables []tableName) {
+func resolveTargets(targets []string, refs []tableReference) (tables []tablename.Name) {
 	matches := func(target string, r tableReference) bool {
-		return target != "" && (strings.EqualFold(target, r.name) || strings.EqualFold(target, r.alias))
+		return target != "" && (strings.EqualFold(target, r.Table) || strings.EqualFold(target, r.alias))
 	}
 	resolved := len(targets) > 0
 	for _, target := range targets {
@@ -264,7 +263,7 @@ func resolveTargets(targets []string, refs []tableReference) (tables []tableName
 	}
 	for _, r := range refs {
 		if !resolved || slices.ContainsFunc(targets, func(target string) bool { return matches(target, r) }) {
-			tables = append(tables, r.tableName)
+			tables = append(tables, r.Name)
 		}
 	}
 	return tables
@@ -272,7 +271,7 @@ func resolveTargets(targets []string, refs []tableReference) (tables []tableName
 
 // referenced returns the tables in all FROM clauses of a statement, and in the
 // table list of an UPDATE or DELETE.
-func referenced(text []byte, mode uint64) (tables []tableName) {
+func referenced(text []byte, mode uint64) (tables []tablename.Name) {
 	l := names{Rest: text, Mode: mode}
 	previous := ""
 	for l.next(); l.tok != nil; {
@@ -285,7 +284,7 @@ func referenced(text []byte, mode uint64) (tables []tableName) {
 			}
 			refs, _ := clause.references()
 			for _, r := range refs {
-				tables = append(tables, r.tableName)
+				tables = append(tables, r.Name)
 			}
 		}
 		previous = w

@@ -134,6 +134,7 @@ func (l *location) stop(code errcode.Code, start uint64, problem, fix string) *S
 
 func (l *location) stopTable(code errcode.Code, start uint64, d *definition, problem, fix string, cause error) *StopError {
 	e := l.stop(code, start, problem, fix)
-	e.Schema, e.Table, e.Err = d.schema, d.name, cause
+	e.Schema, e.Table = d.name.Schema, d.name.Table
+	e.Err = cause
 	return e
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // noteHarmless sets Evidence.Harmless of the open transaction, before any of it is emitted.
@@ -20,12 +21,12 @@ func (o *Options) changesCaptured(s *event.Statement) bool {
 	if s.Whole && s.NoEffect {
 		return false
 	}
-	captured := func(n event.Name) bool { return n != event.Name{} && o.Match(n.Schema, n.Name) }
+	captured := func(n tablename.Name) bool { return n != tablename.Name{} && o.Match(n.Schema, n.Table) }
 	return !s.Whole || slices.ContainsFunc(s.Repaired, captured) || slices.ContainsFunc(s.Changes, func(c event.Change) bool {
 		if c.Object == event.ObjectDatabase {
 			return c.Action != event.ActionCreate && o.matchSchema(c.Schema)
 		}
-		return c.Object == event.ObjectTable && (captured(event.Name{Schema: c.Schema, Name: c.Name}) || captured(c.Old))
+		return c.Object == event.ObjectTable && (captured(c.Target()) || captured(c.Old))
 	})
 }
 

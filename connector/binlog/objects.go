@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxTracked bounds each map of an objectTracker. At the limit, an arbitrary
@@ -15,10 +16,10 @@ const maxTracked = 1 << 16
 // and that a replication account cannot query.
 type objectTracker struct {
 	temporary map[temporaryTable]bool
-	triggers  map[event.Name]event.Name // the table of each trigger
-	created   map[event.Name]bool       // base tables whose creation was read, so that all their triggers are known
-	since     place                     // start of the first transaction read
-	recovered bool                      // Options.Lookback has run
+	triggers  map[tablename.Name]tablename.Name // the table of each trigger
+	created   map[tablename.Name]bool           // base tables whose creation was read, so that all their triggers are known
+	since     place                             // start of the first transaction read
+	recovered bool                              // Options.Lookback has run
 }
 
 func putBounded[K comparable, V any](m *map[K]V, key K, value V) {
@@ -67,15 +68,15 @@ func (sr *statementReader) recoverObjects() error {
 func (o *objectTracker) trackTriggers(about *event.Statement) {
 	for i := range about.Changes {
 		c := &about.Changes[i]
-		name := event.Name{Schema: c.Schema, Name: c.Name}
+		name := c.Target()
 		switch {
 		case c.Object == event.ObjectTrigger && c.Action == event.ActionCreate:
 			// A trigger and its table are always in the same database.
-			putBounded(&o.triggers, name, event.Name{Schema: c.Schema, Name: c.On.Name})
+			putBounded(&o.triggers, name, tablename.Name{Schema: c.Schema, Table: c.On.Table})
 		case c.Object == event.ObjectTrigger:
 			delete(o.triggers, name)
 		case c.Action == event.ActionDrop:
-			maps.DeleteFunc(o.triggers, func(_, table event.Name) bool {
+			maps.DeleteFunc(o.triggers, func(_, table tablename.Name) bool {
 				return c.Object == event.ObjectTable && table == name || c.Object == event.ObjectDatabase && table.Schema == c.Schema
 			})
 		case c.Action == event.ActionRename:
@@ -96,10 +97,10 @@ func (o *objectTracker) trackCreated(about *event.Statement, text []byte, mode u
 		return
 	}
 	for _, c := range about.Changes {
-		name := event.Name{Schema: strings.Clone(c.Schema), Name: strings.Clone(c.Name)} // without the statement's text
+		name := tablename.Name{Schema: strings.Clone(c.Schema), Table: strings.Clone(c.Name)} // without the statement's text
 		switch {
 		case c.Object == event.ObjectDatabase && c.Action == event.ActionDrop:
-			maps.DeleteFunc(o.created, func(table event.Name, _ bool) bool { return table.Schema == c.Schema })
+			maps.DeleteFunc(o.created, func(table tablename.Name, _ bool) bool { return table.Schema == c.Schema })
 		case c.Object != event.ObjectTable:
 		case c.Action == event.ActionDrop:
 			delete(o.created, name)
@@ -118,7 +119,7 @@ func createsIfAbsent(text []byte, mode uint64) bool {
 	return l.word() == "IF"
 }
 
-func (o *objectTracker) hasTrigger(table event.Name) bool {
+func (o *objectTracker) hasTrigger(table tablename.Name) bool {
 	for _, t := range o.triggers {
 		if t == table {
 			return true

@@ -5,13 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Write describes what statement-format DML does to an uncaptured table.
 type Write struct {
-	Table            event.Name
+	Table            tablename.Name
 	Deletes, Updates bool
 	Plain            bool // the binlog shows that it is a base table without triggers
 }
@@ -36,7 +35,7 @@ func (sr *statementReader) reach(r *Raw, q *Query) (Reach, error) {
 	}
 	targets := sr.qualify(q, tables)
 	for _, t := range targets {
-		if t.Schema == "" || sr.opt.Match(t.Schema, t.Name) || sr.opt.Match(strings.ToLower(t.Schema), strings.ToLower(t.Name)) {
+		if t.Schema == "" || sr.opt.Match(t.Schema, t.Table) || sr.opt.Match(strings.ToLower(t.Schema), strings.ToLower(t.Table)) {
 			// CREATE TABLE ... SELECT writes the base table even if it is shadowed.
 			if temporary, err := sr.isTemporary(r, q, t); !temporary || sr.creates(q) || mayCallStoredFunction(text, q.SQLMode) {
 				return Reach{Reason: writes(t)}, err
@@ -47,7 +46,7 @@ func (sr *statementReader) reach(r *Raw, q *Query) (Reach, error) {
 		return Reach{}, nil
 	}
 	// The statement may have opened captured tables. That is harmless if it has no way to write them.
-	sources := slices.DeleteFunc(sr.qualify(q, referenced(text, q.SQLMode)), func(t event.Name) bool { return slices.Contains(targets, t) })
+	sources := slices.DeleteFunc(sr.qualify(q, referenced(text, q.SQLMode)), func(t tablename.Name) bool { return slices.Contains(targets, t) })
 	if database := sr.unexplainedDatabase(q, slices.Concat(targets, sources)); database != "" {
 		return Reach{Reason: writes(targets[0]) + ", and a trigger, view or function opens the database " + database}, nil
 	}
@@ -65,7 +64,7 @@ func (sr *statementReader) reach(r *Raw, q *Query) (Reach, error) {
 	return Reach{}, nil
 }
 
-func writes(table event.Name) string { return "it writes " + table.Schema + "." + table.Name }
+func writes(table tablename.Name) string { return "it writes " + table.String() }
 
 // reachOfWrite follows the triggers and foreign keys of one written table. The catalog hides
 // triggers from accounts without the TRIGGER privilege, so the binlog is consulted first.
@@ -88,20 +87,20 @@ func (sr *statementReader) reachOfWrite(w Write, hasSources bool) (Reach, error)
 }
 
 // qualify applies the default database and the server's case folding.
-func (sr *statementReader) qualify(q *Query, tables []tableName) []event.Name {
-	qualified := make([]event.Name, len(tables))
+func (sr *statementReader) qualify(q *Query, tables []tablename.Name) []tablename.Name {
+	qualified := make([]tablename.Name, len(tables))
 	for i, t := range tables {
-		n := sr.opt.Server.Fold(ddl.Name{Schema: cmp.Or(t.schema, string(q.Schema)), Table: t.name})
-		qualified[i] = event.Name{Schema: n.Schema, Name: n.Table}
+		n := sr.opt.Server.Fold(tablename.Name{Schema: cmp.Or(t.Schema, string(q.Schema)), Table: t.Table})
+		qualified[i] = n
 	}
 	return qualified
 }
 
 // unexplainedDatabase returns a captured database that the event lists although it
 // contains none of the tables, or "".
-func (sr *statementReader) unexplainedDatabase(q *Query, tables []event.Name) string {
+func (sr *statementReader) unexplainedDatabase(q *Query, tables []tablename.Name) string {
 	for db := range strings.SplitSeq(string(q.Databases), "\x00") {
-		if db != "" && sr.opt.matchSchema(db) && !slices.ContainsFunc(tables, func(t event.Name) bool { return strings.EqualFold(t.Schema, db) }) {
+		if db != "" && sr.opt.matchSchema(db) && !slices.ContainsFunc(tables, func(t tablename.Name) bool { return strings.EqualFold(t.Schema, db) }) {
 			return db
 		}
 	}

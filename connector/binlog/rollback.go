@@ -112,7 +112,7 @@ func (a *assembler) discardRows(e *event.Event) error {
 			return err
 		}
 		if !ok {
-			return a.at.stopTable(errcode.BinlogRollbackAmbiguous, e.Start, &definition{schema: t.Schema, name: t.Name},
+			return a.at.stopTable(errcode.BinlogRollbackAmbiguous, e.Start, &definition{name: t.TableName()},
 				"ROLLBACK may not undo these rows; "+a.publishedText(), "use InnoDB for captured tables", nil)
 		}
 		putBounded(&a.rollback.checked, t, true)

@@ -32,7 +32,7 @@ func (rr *rowsReader) read(r *Raw, start, next uint64) error {
 		return malformed("rows event of table id %d, which no table map names", h.TableID)
 	}
 	if rr.opt.Wrote != nil {
-		rr.opt.Wrote(ref.def.schema, ref.def.name)
+		rr.opt.Wrote(ref.def.name.Schema, ref.def.name.Table)
 	}
 	if h.Op != event.Insert && !h.NoForeignKeyChecks && (!h.logsCascades || rr.opt.Server.MariaDB) {
 		if err := rr.reportCascades(r, &h, ref.def); err != nil {
@@ -53,7 +53,7 @@ func (rr *rowsReader) read(r *Raw, start, next uint64) error {
 		return err
 	}
 	if columns != len(ref.table.Columns) {
-		return malformed("table %s.%s: rows event of %d columns after a table map of %d", ref.def.schema, ref.def.name, columns, len(ref.table.Columns))
+		return malformed("table %s: rows event of %d columns after a table map of %d", ref.def.name, columns, len(ref.table.Columns))
 	}
 	var n int
 	if h.Partial {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // tableCache resolves TABLE_MAP events, and keeps what is known about tables until
@@ -17,7 +18,7 @@ type tableCache struct {
 	defs     map[string]*definition
 	recent   [recentTables]*definition // some of defs, by table ID
 	defSize  int                       // bytes of defs
-	indirect map[event.Name]bool       // cached results of Options.WritesIndirectly
+	indirect map[tablename.Name]bool   // cached results of Options.WritesIndirectly
 	reaches  map[Write]Reach           // cached results of Options.Reach
 	refs     []tableRef                // of the open transaction
 
@@ -34,14 +35,14 @@ type tableRef struct {
 }
 
 type definition struct {
-	schema, name string
-	logged       string       // TableMap.Definition
-	id           uint64       // the table ID that it had last
-	table        *event.Table // nil: not captured
-	unread       *StopError   // why its rows are skipped; if set, table can only count rows
-	cascades     *Cascades    // nil if its changes affect no captured table
-	parent       *event.Table // to read the referenced keys; without names if not captured; may be nil
-	tableMap     *TableMap    // only its columns; kept until cascades is known
+	name     tablename.Name
+	logged   string       // TableMap.Definition
+	id       uint64       // the table ID that it had last
+	table    *event.Table // nil: not captured
+	unread   *StopError   // why its rows are skipped; if set, table can only count rows
+	cascades *Cascades    // nil if its changes affect no captured table
+	parent   *event.Table // to read the referenced keys; without names if not captured; may be nil
+	tableMap *TableMap    // only its columns; kept until cascades is known
 }
 
 // maxDefinitions bounds the bytes of cached table definitions.
@@ -112,8 +113,8 @@ func (c *tableCache) resolve(body []byte, start uint64) (*definition, error) {
 }
 
 func (c *tableCache) define(t *TableMap, start uint64) (*definition, error) {
-	d := &definition{schema: string(t.Schema), name: string(t.Table), logged: string(t.Definition)}
-	if c.opt.Match(d.schema, d.name) {
+	d := &definition{name: tablename.Name{Schema: string(t.Schema), Table: string(t.Table)}, logged: string(t.Definition)}
+	if c.opt.Match(d.name.Schema, d.name.Table) {
 		t.Version = c.opt.Server.Version
 		table, unread, err := c.table(t)
 		if err != nil {
@@ -128,13 +129,13 @@ func (c *tableCache) define(t *TableMap, start uint64) (*definition, error) {
 				located.OfTable = stop.OfTable
 				return nil, located
 			case errors.Is(err, ErrMalformed):
-				return nil, fmt.Errorf("table %s.%s: %w", d.schema, d.name, err)
+				return nil, fmt.Errorf("table %s: %w", d.name, err)
 			}
 			return nil, err
 		}
 		d.table, d.unread = table, unread
 	}
-	size := len(t.Definition) + len(d.schema) + len(d.name) + 256
+	size := len(t.Definition) + len(t.Schema) + len(t.Table) + 256
 	if c.opt.Cascades != nil {
 		d.tableMap = &TableMap{rest: bytes.Clone(t.rest)}
 		size += len(t.rest)
@@ -176,12 +177,12 @@ func (c *tableCache) endTransaction() {
 }
 
 // writesIndirectly caches Options.WritesIndirectly.
-func (c *tableCache) writesIndirectly(table event.Name) (bool, error) {
+func (c *tableCache) writesIndirectly(table tablename.Name) (bool, error) {
 	indirect, cached := c.indirect[table]
 	if cached || c.opt.WritesIndirectly == nil {
 		return indirect, nil
 	}
-	indirect, err := c.opt.WritesIndirectly(table.Schema, table.Name)
+	indirect, err := c.opt.WritesIndirectly(table.Schema, table.Table)
 	if err == nil {
 		putBounded(&c.indirect, table, indirect)
 	}

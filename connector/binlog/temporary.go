@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A temporary table shadows the base table of the same name, and the text of an
@@ -16,7 +17,7 @@ import (
 // temporaryTable identifies a temporary table the way a replica does.
 type temporaryTable struct {
 	serverID, threadID uint32
-	name               event.Name
+	name               tablename.Name
 }
 
 // temporaryUse says how a statement involves existing temporary tables.
@@ -29,7 +30,7 @@ const (
 )
 
 // isTemporary reports whether name means a temporary table in statement q.
-func (sr *statementReader) isTemporary(r *Raw, q *Query, name event.Name) (bool, error) {
+func (sr *statementReader) isTemporary(r *Raw, q *Query, name tablename.Name) (bool, error) {
 	if r.Flags&FlagThread == 0 {
 		return false, nil
 	}
@@ -48,11 +49,11 @@ func (sr *statementReader) trackTemporary(r *Raw, q *Query, about *event.Stateme
 	if !sr.opt.Server.MariaDB && verb(q.Statement) == "RENAME" {
 		return noTemporary, nil // MySQL's RENAME TABLE ignores temporary tables
 	}
-	key := func(name event.Name) temporaryTable { return temporaryTable{r.ServerID, q.ThreadID, name} }
+	key := func(name tablename.Name) temporaryTable { return temporaryTable{r.ServerID, q.ThreadID, name} }
 	use, marked := noTemporary, 0
 	for i := range about.Changes {
 		c := &about.Changes[i]
-		name := event.Name{Schema: c.Schema, Name: c.Name}
+		name := c.Target()
 		subject := cmp.Or(c.Old, c.Like, name)
 		switch {
 		case c.Object == event.ObjectTemporary && c.Action == event.ActionCreate:
@@ -63,7 +64,7 @@ func (sr *statementReader) trackTemporary(r *Raw, q *Query, about *event.Stateme
 			continue
 		case c.Object != event.ObjectTable,
 			c.Action == event.ActionDrop, // the server adds TEMPORARY where it applies
-			c.Action == event.ActionCreate && c.Like == event.Name{}:
+			c.Action == event.ActionCreate && c.Like == tablename.Name{}:
 			continue
 		}
 		temporary, err := sr.isTemporary(r, q, subject)

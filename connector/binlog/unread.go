@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // UnreadOptions configures skipping of rows whose table cannot be decoded. They
@@ -23,12 +24,12 @@ type UnreadOptions struct {
 
 // Unread describes a skipped rows event.
 type Unread struct {
-	Schema, Table string
-	Rows          int // row changes
-	File          string
-	Start         uint64 // of the event
-	GTID          event.GTID
-	Why           *StopError
+	tablename.Name
+	Rows  int // row changes
+	File  string
+	Start uint64 // of the event
+	GTID  event.GTID
+	Why   *StopError
 }
 
 // table asks Options.Tables for a table. One whose rows are skipped comes with the reason.
@@ -93,11 +94,11 @@ func countable(t *TableMap) *event.Table {
 
 // passRows emits a rows event that only counts.
 func (rr *rowsReader) passRows(r *Raw, h *RowsHead, d *definition, n int, start, next uint64) error {
-	u := Unread{Schema: d.schema, Table: d.name, Rows: n, File: rr.at.file, Start: start, Why: d.unread}
+	u := Unread{Name: d.name, Rows: n, File: rr.at.file, Start: start, Why: d.unread}
 	if rr.at.txn != nil {
 		u.GTID = rr.at.txn.GTID
 	}
 	rr.opt.Unread.Tell(&u)
-	about := &event.Statement{Whole: true, Changes: []event.Change{{Action: event.ActionAlter, Object: event.ObjectTable, Schema: d.schema, Name: d.name}}}
+	about := &event.Statement{Whole: true, Changes: []event.Change{{Action: event.ActionAlter, Object: event.ObjectTable, Schema: d.name.Schema, Name: d.name.Table}}}
 	return rr.out.addRows(r, &event.Event{Op: h.Op, Rows: uint32(n), Start: start, Next: next, Stmt: about})
 }

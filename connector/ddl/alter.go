@@ -3,6 +3,8 @@ package ddl
 import (
 	"cmp"
 	"slices"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func (a *applier) alter() bool {
@@ -18,7 +20,7 @@ func (a *applier) alter() bool {
 		p.word("IF", "EXISTS")
 		n, ok := p.name(a.st.Schema)
 		if ok && p.word("AS") {
-			a.set(n, Unknown, nil, Name{})
+			a.set(n, Unknown, nil, tablename.Name{})
 		}
 		return ok
 	}
@@ -35,7 +37,7 @@ func (a *applier) alterTable() bool {
 	}
 	p.wait()
 	list := clauses(p.t[p.i:])
-	var made, gone Name // MariaDB converts between partitions and tables
+	var made, gone tablename.Name // MariaDB converts between partitions and tables
 	for i, c := range list {
 		q := p.over(c)
 		switch {
@@ -50,7 +52,7 @@ func (a *applier) alterTable() bool {
 		if !ok || q.i == 0 && (q.word("CONVERT") && !q.at(0).is("TO") || q.word("ADD", "TABLE")) {
 			return false
 		}
-		if made != (Name{}) || gone != (Name{}) {
+		if made != (tablename.Name{}) || gone != (tablename.Name{}) {
 			list = list[:i]
 			break
 		}
@@ -74,12 +76,12 @@ func (a *applier) alterTable() bool {
 		}
 	}
 	a.edit(n, edits)
-	if made != (Name{}) {
+	if made != (tablename.Name{}) {
 		s, t := a.lookup(n)
-		a.set(made, s, t, Name{})
+		a.set(made, s, t, tablename.Name{})
 	}
-	if gone != (Name{}) {
-		a.set(gone, Absent, nil, Name{})
+	if gone != (tablename.Name{}) {
+		a.set(gone, Absent, nil, tablename.Name{})
 	}
 	if to != n {
 		a.move(n, to)
@@ -88,10 +90,10 @@ func (a *applier) alterTable() bool {
 }
 
 // edit applies ALTER clauses to a known table. Any other table becomes Unknown.
-func (a *applier) edit(n Name, list [][]token) bool {
+func (a *applier) edit(n tablename.Name, list [][]token) bool {
 	s, t := a.lookup(n)
 	if s != Known {
-		a.set(n, Unknown, nil, Name{})
+		a.set(n, Unknown, nil, tablename.Name{})
 		return true
 	}
 	if a.record != nil {
@@ -103,10 +105,10 @@ func (a *applier) edit(n Name, list [][]token) bool {
 		e.table.confirmColumnCharsets()
 	}
 	if t.Incomplete() && slices.ContainsFunc(list, conditional) || !e.alter(list) || !e.finish() {
-		a.set(n, Unknown, nil, Name{})
+		a.set(n, Unknown, nil, tablename.Name{})
 		return true
 	}
-	a.set(n, Known, e.table, Name{})
+	a.set(n, Known, e.table, tablename.Name{})
 	return true
 }
 

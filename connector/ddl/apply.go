@@ -3,6 +3,8 @@ package ddl
 import (
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Apply returns the changes that st makes to the known tables, in order and at
@@ -20,9 +22,9 @@ func (a *applier) run() {
 		a.srv.Version = a.st.Version
 	}
 	t, whole := tokens(a.st.Text, a.st.SQLMode, a.srv)
-	a.made, a.p = map[Name]int{}, newParser(t)
+	a.made, a.p = map[tablename.Name]int{}, newParser(t)
 	if !whole || !a.p.budget.within(a.statement) {
-		a.changes, a.made = a.changes[:0], map[Name]int{}
+		a.changes, a.made = a.changes[:0], map[tablename.Name]int{}
 		a.invalidateMentioned(t)
 	}
 	if slices.ContainsFunc(t, token.damaged) {
@@ -47,7 +49,7 @@ func (a *applier) invalidateUndecodable(t []token) {
 	}
 	for _, n := range a.known.Names("") {
 		if !isASCII(n.Schema + n.Table) {
-			a.set(n, Unknown, nil, Name{})
+			a.set(n, Unknown, nil, tablename.Name{})
 		}
 	}
 	a.invalidateMentioned(t)
@@ -55,9 +57,9 @@ func (a *applier) invalidateUndecodable(t []token) {
 
 // Touched returns the tables that the statement may change, under their old and
 // new names, and the databases whose defaults it may change.
-func Touched(st *Statement, srv Server, known Tables) []Name {
+func Touched(st *Statement, srv Server, known Tables) []tablename.Name {
 	changes := Apply(st, srv, known)
-	out := make([]Name, len(changes))
+	out := make([]tablename.Name, len(changes))
 	for i := range changes {
 		out[i] = changes[i].Name
 	}
@@ -70,14 +72,14 @@ type applier struct {
 	known   Tables
 	p       parser
 	changes []Change
-	made    map[Name]int // index into changes
+	made    map[tablename.Name]int // index into changes
 
 	// record, if set, receives ALTER clauses instead of having them applied.
 	record func(clauses [][]token)
 }
 
 // lookup includes the changes that the statement has made so far.
-func (a *applier) lookup(n Name) (State, *Table) {
+func (a *applier) lookup(n tablename.Name) (State, *Table) {
 	n = a.srv.Fold(n)
 	if i, ok := a.made[n]; ok {
 		return a.changes[i].State, a.changes[i].Table
@@ -85,7 +87,7 @@ func (a *applier) lookup(n Name) (State, *Table) {
 	return a.known.Lookup(n)
 }
 
-func (a *applier) set(n Name, s State, t *Table, from Name) {
+func (a *applier) set(n tablename.Name, s State, t *Table, from tablename.Name) {
 	n, from = a.srv.Fold(n), a.srv.Fold(from)
 	c := Change{Name: n, State: s, Table: t, From: from}
 	if i, ok := a.made[n]; ok {
@@ -106,7 +108,7 @@ func (a *applier) invalidateMentioned(t []token) {
 	}
 	for _, n := range a.known.Names("") {
 		if words[strings.ToLower(n.Table)] && (words[strings.ToLower(n.Schema)] || strings.EqualFold(n.Schema, a.st.Schema)) {
-			a.set(n, Unknown, nil, Name{})
+			a.set(n, Unknown, nil, tablename.Name{})
 		}
 	}
 }
@@ -180,7 +182,7 @@ func (a *applier) drop() bool {
 				return false
 			}
 			if !temporary {
-				a.set(n, Absent, nil, Name{})
+				a.set(n, Absent, nil, tablename.Name{})
 			}
 			if !p.sign(",") {
 				return true
@@ -193,7 +195,7 @@ func (a *applier) drop() bool {
 			return false
 		}
 		a.dropAll(name)
-		a.set(Name{Schema: name}, Absent, nil, Name{})
+		a.set(tablename.Name{Schema: name}, Absent, nil, tablename.Name{})
 		return true
 	}
 	p.oneOf("ONLINE", "OFFLINE")
@@ -248,7 +250,7 @@ func (p *parser) wait() {
 }
 
 // move renames a table.
-func (a *applier) move(from, to Name) {
+func (a *applier) move(from, to tablename.Name) {
 	from, to = a.srv.Fold(from), a.srv.Fold(to)
 	s, t := a.lookup(from)
 	if s == Absent {
@@ -256,16 +258,16 @@ func (a *applier) move(from, to Name) {
 	}
 	if there, _ := a.lookup(to); there == Known && from != to {
 		// Only a temporary table can take a name in use, and MariaDB does not flag that.
-		a.set(from, Unknown, nil, Name{})
-		a.set(to, Unknown, nil, Name{})
+		a.set(from, Unknown, nil, tablename.Name{})
+		a.set(to, Unknown, nil, tablename.Name{})
 		return
 	}
 	origin := from
-	if i, ok := a.made[from]; ok && a.changes[i].From != (Name{}) {
+	if i, ok := a.made[from]; ok && a.changes[i].From != (tablename.Name{}) {
 		origin = a.changes[i].From
 	}
 	if from != to {
-		a.set(from, Absent, nil, Name{})
+		a.set(from, Absent, nil, tablename.Name{})
 	}
 	a.set(to, s, t, origin)
 }

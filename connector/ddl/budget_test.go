@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv/mutate"
 )
 
@@ -21,8 +22,8 @@ func TestMutatedStatements(t *testing.T) {
 			return errors.New("it exceeds the budget")
 		}
 		AddedColumns(st, srv)
-		if _, undo := Unwind(st, srv, Name{"shop", "t"}); undo != nil {
-			undo(shop()[Name{"shop", "t"}])
+		if _, undo := Unwind(st, srv, tablename.Name{Schema: "shop", Table: "t"}); undo != nil {
+			undo(shop()[tablename.Name{Schema: "shop", Table: "t"}])
 		}
 		return nil
 	})

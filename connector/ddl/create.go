@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func (a *applier) create() bool {
@@ -24,9 +26,9 @@ func (a *applier) create() bool {
 		switch {
 		case exists && a.mayExist(n):
 		case p.word("AS"):
-			a.set(n, Unknown, nil, Name{})
+			a.set(n, Unknown, nil, tablename.Name{})
 		default:
-			a.set(n, Known, a.sequence(n), Name{})
+			a.set(n, Known, a.sequence(n), tablename.Name{})
 		}
 		return true
 	}
@@ -50,22 +52,22 @@ func (a *applier) createTable(replace bool) bool {
 	}
 	if !exists || replace || !a.mayExist(n) {
 		state, table := a.definition(n)
-		a.set(n, state, table, Name{})
+		a.set(n, state, table, tablename.Name{})
 	}
 	return true
 }
 
 // mayExist reports whether CREATE ... IF NOT EXISTS may have done nothing. If that is uncertain, it records n as unknown.
-func (a *applier) mayExist(n Name) bool {
+func (a *applier) mayExist(n tablename.Name) bool {
 	s, _ := a.lookup(n)
 	if s == Unknown {
-		a.set(n, Unknown, nil, Name{})
+		a.set(n, Unknown, nil, tablename.Name{})
 	}
 	return s != Absent
 }
 
 // definition reads what follows the name in CREATE TABLE.
-func (a *applier) definition(n Name) (State, *Table) {
+func (a *applier) definition(n tablename.Name) (State, *Table) {
 	p := &a.p
 	like := p.word("LIKE")
 	var inner []token
@@ -120,7 +122,7 @@ func (a *applier) definition(n Name) (State, *Table) {
 }
 
 // newTable adds the columns and keys of CREATE TABLE to a table that has its options.
-func (a *applier) newTable(n Name, t Table, elements []token, versioned bool) (State, *Table) {
+func (a *applier) newTable(n tablename.Name, t Table, elements []token, versioned bool) (State, *Table) {
 	t.Keys, t.Defaults = &Keys{}, DefaultsDeclared
 	e := &editor{a: a, table: &t, schema: n.Schema, assumes: t.CharsetAssumed}
 	for _, c := range e.split(elements) {
@@ -182,7 +184,7 @@ func (a *applier) createIndex(unique, replace bool) bool {
 }
 
 // sequence returns the fixed definition of a MariaDB SEQUENCE.
-func (a *applier) sequence(n Name) *Table {
+func (a *applier) sequence(n tablename.Name) *Table {
 	t := &Table{Charset: a.schemaCharset(n.Schema)}
 	for _, name := range []string{"next_not_cached_value", "minimum_value", "maximum_value", "start_value", "increment", "cache_size", "cycle_option", "cycle_count"} {
 		c := Column{Name: name, DataType: "bigint", SQLType: "bigint(21)"}

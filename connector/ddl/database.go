@@ -1,6 +1,10 @@
 package ddl
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
+)
 
 func (a *applier) createDatabase(replace bool) bool {
 	p := &a.p
@@ -9,14 +13,14 @@ func (a *applier) createDatabase(replace bool) bool {
 	if !ok {
 		return false
 	}
-	n := Name{Schema: name}
+	n := tablename.Name{Schema: name}
 	if exists && a.mayExist(n) {
 		return true
 	}
 	if replace {
 		a.dropAll(name)
 	}
-	a.set(n, Known, &Table{Charset: a.databaseCharset(a.st.Charset)}, Name{})
+	a.set(n, Known, &Table{Charset: a.databaseCharset(a.st.Charset)}, tablename.Name{})
 	return true
 }
 
@@ -41,34 +45,34 @@ func (a *applier) alterDatabase() bool {
 			return false
 		}
 	}
-	n := Name{Schema: name}
+	n := tablename.Name{Schema: name}
 	set, found := a.charsetOption(p, "", a.st.Charset)
 	if !found {
 		return true
 	}
 	if s, _ := a.lookup(n); s != Known { // Known would imply that all its tables are known
-		a.set(n, Unknown, nil, Name{})
+		a.set(n, Unknown, nil, tablename.Name{})
 		return true
 	}
-	a.set(n, Known, &Table{Charset: set}, Name{})
+	a.set(n, Known, &Table{Charset: set}, tablename.Name{})
 	return true
 }
 
 func (a *applier) dropAll(schema string) {
-	schema = a.srv.Fold(Name{Schema: schema}).Schema
+	schema = a.srv.Fold(tablename.Name{Schema: schema}).Schema
 	for _, n := range a.known.Names(schema) {
-		a.set(n, Absent, nil, Name{})
+		a.set(n, Absent, nil, tablename.Name{})
 	}
 	for _, c := range slices.Clone(a.changes) {
 		if c.Name.Schema == schema && c.State != Absent {
-			a.set(c.Name, Absent, nil, Name{})
+			a.set(c.Name, Absent, nil, tablename.Name{})
 		}
 	}
 }
 
 // schemaCharset returns the default of a database, "" when it is not known.
 func (a *applier) schemaCharset(schema string) string {
-	if s, t := a.lookup(Name{Schema: schema}); s == Known {
+	if s, t := a.lookup(tablename.Name{Schema: schema}); s == Known {
 		return t.Charset
 	}
 	return ""

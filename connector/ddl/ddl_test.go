@@ -9,14 +9,15 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // world is what is known before a statement; nil: unknown.
-type world map[Name]*Table
+type world map[tablename.Name]*Table
 
-func (w world) Lookup(n Name) (State, *Table) {
+func (w world) Lookup(n tablename.Name) (State, *Table) {
 	t, ok := w[n]
 	switch {
 	case !ok:
@@ -27,13 +28,13 @@ func (w world) Lookup(n Name) (State, *Table) {
 	return Known, t
 }
 
-func (w world) Names(schema string) (out []Name) {
+func (w world) Names(schema string) (out []tablename.Name) {
 	for n := range w {
 		if n.Table != "" && (schema == "" || n.Schema == schema) {
 			out = append(out, n)
 		}
 	}
-	slices.SortFunc(out, func(a, b Name) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortFunc(out, func(a, b tablename.Name) int { return strings.Compare(a.String(), b.String()) })
 	return out
 }
 
@@ -43,11 +44,11 @@ func column(name string, key int) Column {
 
 func shop() world {
 	return world{
-		{"shop", ""}:   {Charset: "utf8mb4"},
-		{"shop", "t"}:  {Charset: "utf8mb4", Columns: []Column{column("id", 1), column("a", 0), column("b", 0)}},
-		{"shop", "u"}:  {Charset: "latin1", Columns: []Column{column("x", 0)}},
-		{"shop", "q"}:  nil,
-		{"other", "t"}: {Charset: "latin1", Columns: []Column{column("y", 0)}},
+		{Schema: "shop", Table: ""}:   {Charset: "utf8mb4"},
+		{Schema: "shop", Table: "t"}:  {Charset: "utf8mb4", Columns: []Column{column("id", 1), column("a", 0), column("b", 0)}},
+		{Schema: "shop", Table: "u"}:  {Charset: "latin1", Columns: []Column{column("x", 0)}},
+		{Schema: "shop", Table: "q"}:  nil,
+		{Schema: "other", Table: "t"}: {Charset: "latin1", Columns: []Column{column("y", 0)}},
 	}
 }
 
@@ -74,7 +75,7 @@ func brief(changes []Change) string {
 				s = c.Name.Schema + " " + c.Table.Charset
 			}
 		}
-		if c.From != (Name{}) {
+		if c.From != (tablename.Name{}) {
 			s += " from " + c.From.String()
 		}
 		out = append(out, s)
@@ -133,7 +134,7 @@ func TestUniqueKeys(t *testing.T) {
 	} {
 		long := Column{Name: "a", DataType: "varchar", SQLType: "varchar(255)", Charset: "utf8mb4", Octets: 1020, Nullable: true}
 		w := shop()
-		w[Name{"shop", "i"}], w[Name{"shop", "m"}] = &Table{InnoDB: true, Columns: []Column{long}}, &Table{Columns: []Column{long}}
+		w[tablename.Name{Schema: "shop", Table: "i"}], w[tablename.Name{Schema: "shop", Table: "m"}] = &Table{InnoDB: true, Columns: []Column{long}}, &Table{Columns: []Column{long}}
 		changes := Apply(&Statement{Text: sql, Schema: "shop"}, Server{MariaDB: true, Version: 101106, InnoDB: true, LongKeys: true}, w)
 		if len(changes) != 1 || (changes[0].State == Known) != known {
 			t.Errorf("%s: %s", sql, brief(changes))
@@ -153,7 +154,7 @@ func TestUniqueKeys(t *testing.T) {
 		{"ALTER TABLE i ADD UNIQUE (a)", false, true, true},
 	} {
 		w := shop()
-		w[Name{"shop", "i"}] = &Table{InnoDB: true, Columns: []Column{{Name: "a", DataType: "varchar", SQLType: "varchar(255)", Charset: "utf8mb4", Octets: 1020}}}
+		w[tablename.Name{Schema: "shop", Table: "i"}] = &Table{InnoDB: true, Columns: []Column{{Name: "a", DataType: "varchar", SQLType: "varchar(255)", Charset: "utf8mb4", Octets: 1020}}}
 		changes := Apply(&Statement{Text: c.sql, Schema: "shop"}, Server{MariaDB: true, Version: 101106, InnoDB: c.inno, LongKeys: c.long}, w)
 		if len(changes) != 1 || (changes[0].State == Known) != c.known {
 			t.Errorf("%+v: %s", c, brief(changes))
@@ -189,7 +190,7 @@ func TestCharsets(t *testing.T) {
 	mysql, old, maria := Server{Version: 90700}, Server{MariaDB: true, Version: 100211}, Server{MariaDB: true, Version: 110800}
 	between := Server{MariaDB: true, Version: 100600}
 	known := shop()
-	known[Name{"other", ""}] = &Table{Charset: "latin1"}
+	known[tablename.Name{Schema: "other", Table: ""}] = &Table{Charset: "latin1"}
 	for _, c := range []struct {
 		srv  Server
 		st   Statement
@@ -419,7 +420,7 @@ func TestApplyEnumValues(t *testing.T) {
 // I6: a name that could not be read may be any one that is not in ASCII, and nothing is known of what such a statement makes.
 func TestApplyCorrupt(t *testing.T) {
 	w := shop()
-	w[Name{"shop", "é"}] = &Table{Columns: []Column{column("x", 0)}}
+	w[tablename.Name{Schema: "shop", Table: "é"}] = &Table{Columns: []Column{column("x", 0)}}
 	for sql, want := range map[string]string{
 		"ALTER TABLE t ADD `\uFFFD` INT":                               "shop.t ?; shop.é ?",
 		"ALTER TABLE t RENAME COLUMN a TO \uFFFD":                      "shop.t ?; shop.é ?",
@@ -454,7 +455,7 @@ func TestApplyByWriter(t *testing.T) {
 // I6: IF NOT EXISTS proves nothing about a database that may already exist.
 func TestApplyDatabaseThatMayBeThere(t *testing.T) {
 	w := shop()
-	w[Name{"dark", ""}] = nil
+	w[tablename.Name{Schema: "dark", Table: ""}] = nil
 	for sql, want := range map[string]string{
 		"CREATE DATABASE IF NOT EXISTS dark CHARACTER SET latin1": "dark ?", "CREATE DATABASE dark CHARACTER SET latin1": "dark latin1", "CREATE DATABASE IF NOT EXISTS shop CHARACTER SET latin1": "",
 		"ALTER DATABASE dark CHARACTER SET gbk": "dark ?", "CREATE OR REPLACE DATABASE dark CHARACTER SET gbk": "dark gbk", "CREATE DATABASE IF NOT EXISTS fresh CHARACTER SET gbk": "fresh gbk",
@@ -468,11 +469,11 @@ func TestApplyDatabaseThatMayBeThere(t *testing.T) {
 // I6: a statement never changes definitions that others hold.
 func TestApplyChangesNothingOfBefore(t *testing.T) {
 	w := shop()
-	before := fmt.Sprintf("%+v %+v", *w[Name{"shop", "t"}], *w[Name{"shop", "u"}])
+	before := fmt.Sprintf("%+v %+v", *w[tablename.Name{Schema: "shop", Table: "t"}], *w[tablename.Name{Schema: "shop", Table: "u"}])
 	for _, sql := range []string{"ALTER TABLE t DROP a, CHANGE b c INT FIRST, DROP PRIMARY KEY, RENAME v", "ALTER TABLE t ALTER a SET INVISIBLE, CONVERT TO CHARACTER SET latin1", "RENAME TABLE t TO x, u TO t"} {
 		Apply(&Statement{Text: sql, Schema: "shop"}, Server{Version: 80400}, w)
 	}
-	if after := fmt.Sprintf("%+v %+v", *w[Name{"shop", "t"}], *w[Name{"shop", "u"}]); after != before {
+	if after := fmt.Sprintf("%+v %+v", *w[tablename.Name{Schema: "shop", Table: "t"}], *w[tablename.Name{Schema: "shop", Table: "u"}]); after != before {
 		t.Errorf("before %s\nafter  %s", before, after)
 	}
 }
@@ -502,7 +503,7 @@ func FuzzApply(f *testing.F) {
 		if again := Apply(st, srv, shop()); brief(again) != brief(changes) {
 			t.Fatalf("%s\n%s", brief(changes), brief(again))
 		}
-		seen := map[Name]bool{}
+		seen := map[tablename.Name]bool{}
 		for _, c := range changes {
 			if seen[c.Name] || (c.State == Known) != (c.Table != nil) {
 				t.Fatalf("%+v", changes)

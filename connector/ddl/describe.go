@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Describe returns the objects that a statement changes, in textual order.
@@ -30,18 +31,17 @@ type describer struct {
 	changes []event.Change
 	columns []event.RenamedColumn
 
-	repaired []event.Name
+	repaired []tablename.Name
 }
 
 // name consumes the name of an object.
-func (d *describer) name() (event.Name, bool) {
+func (d *describer) name() (tablename.Name, bool) {
 	n, ok := d.p.name(d.st.Schema)
-	n = d.srv.Fold(n)
-	return event.Name{Schema: n.Schema, Name: n.Table}, ok
+	return d.srv.Fold(n), ok
 }
 
-func (d *describer) add(a event.Action, o event.Object, n event.Name) *event.Change {
-	d.changes = append(d.changes, event.Change{Action: a, Object: o, Schema: n.Schema, Name: n.Name})
+func (d *describer) add(a event.Action, o event.Object, n tablename.Name) *event.Change {
+	d.changes = append(d.changes, event.Change{Action: a, Object: o, Schema: n.Schema, Name: n.Table})
 	return &d.changes[len(d.changes)-1]
 }
 
@@ -224,7 +224,7 @@ func (d *describer) database(a event.Action) bool {
 	p.ifExists()
 	name, ok := p.ident()
 	if ok {
-		d.add(a, event.ObjectDatabase, event.Name{Schema: d.srv.Fold(Name{Schema: name}).Schema})
+		d.add(a, event.ObjectDatabase, d.srv.Fold(tablename.Name{Schema: name}))
 	}
 	return ok
 }
@@ -305,7 +305,7 @@ func (d *describer) alter() bool {
 		return d.alterTable(ignore)
 	case p.oneOf("DATABASE", "SCHEMA"):
 		if p.databaseOption() {
-			d.add(event.ActionAlter, event.ObjectDatabase, event.Name{Schema: d.srv.Fold(Name{Schema: d.st.Schema}).Schema})
+			d.add(event.ActionAlter, event.ObjectDatabase, d.srv.Fold(tablename.Name{Schema: d.st.Schema}))
 			return true
 		}
 		return d.database(event.ActionAlter)
@@ -328,7 +328,7 @@ func (d *describer) alterTable(ignore bool) bool {
 	p.wait()
 	st := *d.st
 	st.Schema = cmp.Or(st.Schema, n.Schema) // the session's database, not the table's
-	var to, other event.Name
+	var to, other tablename.Name
 	purged := false
 	first, others, dropped, created, altered, renamed, moved := event.Action(""), 0, false, false, false, false, false
 	for i, c := range clauses(p.t[p.i:]) {
@@ -389,7 +389,7 @@ func (d *describer) alterTable(ignore bool) bool {
 	case dropped:
 		d.add(event.ActionDrop, event.ObjectTable, other)
 	}
-	if to != (event.Name{}) && !renamed {
+	if to != (tablename.Name{}) && !renamed {
 		rename()
 	}
 	return true

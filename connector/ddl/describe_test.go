@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // show writes what a statement is about, one change after the other: "rename table old -> new".
@@ -17,15 +18,15 @@ func show(s *event.Statement) string {
 			b.WriteString(", ")
 		}
 		b.WriteString(string(c.Action) + " " + string(c.Object) + " ")
-		if c.Old != (event.Name{}) {
-			b.WriteString(name(c.Old.Schema, c.Old.Name) + " -> ")
+		if c.Old != (tablename.Name{}) {
+			b.WriteString(name(c.Old.Schema, c.Old.Table) + " -> ")
 		}
 		b.WriteString(name(c.Schema, c.Name))
-		if c.Like != (event.Name{}) {
-			b.WriteString(" like " + name(c.Like.Schema, c.Like.Name))
+		if c.Like != (tablename.Name{}) {
+			b.WriteString(" like " + name(c.Like.Schema, c.Like.Table))
 		}
-		if c.On != (event.Name{}) {
-			b.WriteString(" on " + name(c.On.Schema, c.On.Name))
+		if c.On != (tablename.Name{}) {
+			b.WriteString(" on " + name(c.On.Schema, c.On.Table))
 		}
 		if c.Index != "" {
 			b.WriteString(" (" + string(c.Index) + " index)")
@@ -141,14 +142,14 @@ func TestDescribeApplied(t *testing.T) {
 	} {
 		st := &Statement{Text: sql, Schema: "d"}
 		srv := Server{MariaDB: true, Version: 101100}
-		said := map[Name]bool{}
+		said := map[tablename.Name]bool{}
 		for _, c := range Describe(st, srv).Changes {
-			said[Name{c.Schema, c.Name}] = true
-			if c.Old != (event.Name{}) {
-				said[Name{c.Old.Schema, c.Old.Name}] = true
+			said[tablename.Name{Schema: c.Schema, Table: c.Name}] = true
+			if c.Old != (tablename.Name{}) {
+				said[tablename.Name{Schema: c.Old.Schema, Table: c.Old.Table}] = true
 			}
 		}
-		did := map[Name]bool{}
+		did := map[tablename.Name]bool{}
 		for _, n := range Touched(st, srv, none{}) {
 			did[n] = true
 			if !said[n] {
@@ -166,8 +167,8 @@ func TestDescribeApplied(t *testing.T) {
 // none knows nothing.
 type none struct{}
 
-func (none) Lookup(Name) (State, *Table) { return Unknown, nil }
-func (none) Names(string) []Name         { return nil }
+func (none) Lookup(tablename.Name) (State, *Table) { return Unknown, nil }
+func (none) Names(string) []tablename.Name         { return nil }
 
 func FuzzDescribe(f *testing.F) {
 	f.Add("RENAME TABLE `a`.`b` TO \"c\" /*! , d TO e */", uint64(0), true)

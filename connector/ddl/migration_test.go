@@ -3,6 +3,8 @@ package ddl
 import (
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // migrate applies statements, and returns the changes of the last one.
@@ -72,7 +74,7 @@ func TestUnwind(t *testing.T) {
 	} {
 		st, srv := &Statement{Text: "ALTER TABLE t " + clauses, Schema: "shop"}, Server{Version: 80033}
 		var got []string
-		if _, undo := Unwind(st, srv, Name{"shop", "t"}); undo != nil {
+		if _, undo := Unwind(st, srv, tablename.Name{Schema: "shop", Table: "t"}); undo != nil {
 			for _, c := range undo(Apply(st, srv, shop())[0].Table).Columns {
 				if c.Redefined {
 					c.Name += "?"

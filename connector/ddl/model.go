@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Server describes the server that logged the statements. Type names and some
@@ -23,12 +25,7 @@ type Server struct {
 }
 
 // Fold returns the name as the server compares it.
-func (s Server) Fold(n Name) Name {
-	if s.Caseless {
-		return Name{strings.ToLower(n.Schema), strings.ToLower(n.Table)}
-	}
-	return n
-}
+func (s Server) Fold(n tablename.Name) tablename.Name { return n.Fold(s.Caseless) }
 
 // ParseVersion converts a version such as "8.4.0" or "10.11.6-MariaDB-log" to a
 // number.
@@ -45,17 +42,6 @@ func ParseVersion(version string) int {
 
 // widths reports whether the server shows display widths of integers and years.
 func (s Server) widths() bool { return s.MariaDB || s.Version < 80019 }
-
-// Name names a table, or a database if Table is empty.
-type Name struct{ Schema, Table string }
-
-// String returns "schema.table".
-func (n Name) String() string {
-	if n.Table == "" {
-		return n.Schema
-	}
-	return n.Schema + "." + n.Table
-}
 
 // Column is a column as information_schema describes it.
 type Column struct {
@@ -137,18 +123,18 @@ const (
 type Tables interface {
 	// Lookup returns the state of a table, or of a database if the name has no
 	// table. It returns Absent only if the object provably does not exist.
-	Lookup(Name) (State, *Table)
+	Lookup(tablename.Name) (State, *Table)
 
 	// Names lists the tables of a schema, or of all if it is "", that are not Absent.
-	Names(schema string) []Name
+	Names(schema string) []tablename.Name
 }
 
 // Change is a statement's effect on one table or database.
 type Change struct {
-	Name  Name
+	Name  tablename.Name
 	State State
-	Table *Table // when Known
-	From  Name   // the former name, if it was renamed
+	Table *Table         // when Known
+	From  tablename.Name // the former name, if it was renamed
 }
 
 // Statement is a logged statement and the context needed to parse it.

@@ -1,5 +1,7 @@
 package ddl
 
+import "github.com/binlogmq/binlogmq/internal/lib/tablename"
+
 // parser walks over tokens. Use it only inside budget.within.
 type parser struct {
 	t      []token
@@ -71,17 +73,17 @@ func (p *parser) ident() (string, bool) {
 }
 
 // name consumes [schema.]table; a leading dot means the default schema.
-func (p *parser) name(schema string) (Name, bool) {
+func (p *parser) name(schema string) (tablename.Name, bool) {
 	p.sign(".")
 	s, ok := p.ident()
 	if !ok {
-		return Name{}, false
+		return tablename.Name{}, false
 	}
 	if !p.sign(".") {
-		return Name{schema, s}, schema != ""
+		return tablename.Name{Schema: schema, Table: s}, schema != ""
 	}
 	t, ok := p.ident()
-	return Name{s, t}, ok
+	return tablename.Name{Schema: s, Table: t}, ok
 }
 
 // column consumes [[schema.]table.]column.

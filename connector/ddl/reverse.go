@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Reverse prepares to undo a statement for a table that was called n before it.
@@ -15,17 +17,17 @@ import (
 //
 // Dropped indexes are not restored. The earlier definition may therefore lack a
 // unique key, but every key that it has did exist.
-func Reverse(st *Statement, srv Server, n Name) (after Name, undo func(*Table) *Table) {
+func Reverse(st *Statement, srv Server, n tablename.Name) (after tablename.Name, undo func(*Table) *Table) {
 	return reverse(st, srv, n, false)
 }
 
 // Unwind is like [Reverse], but also accepts statements that redefine columns
 // without moving them. It marks those columns as Redefined.
-func Unwind(st *Statement, srv Server, n Name) (after Name, undo func(*Table) *Table) {
+func Unwind(st *Statement, srv Server, n tablename.Name) (after tablename.Name, undo func(*Table) *Table) {
 	return reverse(st, srv, n, true)
 }
 
-func reverse(st *Statement, srv Server, n Name, partial bool) (after Name, undo func(*Table) *Table) {
+func reverse(st *Statement, srv Server, n tablename.Name, partial bool) (after tablename.Name, undo func(*Table) *Table) {
 	var list [][]token
 	a := &applier{st: st, srv: srv, known: onlyTable(n), record: func(c [][]token) { list = c }}
 	a.run()
@@ -54,7 +56,7 @@ func reverse(st *Statement, srv Server, n Name, partial bool) (after Name, undo 
 // AddedColumns returns the columns that an ALTER TABLE certainly adds.
 func AddedColumns(st *Statement, srv Server) (names []string) {
 	c := Describe(st, srv).First()
-	n := Name{cmp.Or(c.Old.Schema, c.Schema), cmp.Or(c.Old.Name, c.Name)}
+	n := tablename.Name{Schema: cmp.Or(c.Old.Schema, c.Schema), Table: cmp.Or(c.Old.Table, c.Name)}
 	a := &applier{st: st, srv: srv, known: onlyTable(n)}
 	a.record = func(list [][]token) {
 		for _, clause := range list {
@@ -74,18 +76,18 @@ func AddedColumns(st *Statement, srv Server) (names []string) {
 var tracked = &Table{}
 
 // onlyTable is a Tables in which a single table is known.
-type onlyTable Name
+type onlyTable tablename.Name
 
-func (o onlyTable) Lookup(n Name) (State, *Table) {
-	if n == Name(o) {
+func (o onlyTable) Lookup(n tablename.Name) (State, *Table) {
+	if n == tablename.Name(o) {
 		return Known, tracked
 	}
 	return Unknown, nil
 }
 
-func (o onlyTable) Names(schema string) []Name {
+func (o onlyTable) Names(schema string) []tablename.Name {
 	if schema == "" || schema == o.Schema {
-		return []Name{Name(o)}
+		return []tablename.Name{tablename.Name(o)}
 	}
 	return nil
 }

@@ -3,6 +3,8 @@ package ddl
 import (
 	"reflect"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // reversals maps statements to the name of shop.t afterwards; "": irreversible.
@@ -30,7 +32,7 @@ var reversals = map[string]string{
 }
 
 func TestReverse(t *testing.T) {
-	srv, name := Server{Version: 80033}, Name{"shop", "t"}
+	srv, name := Server{Version: 80033}, tablename.Name{Schema: "shop", Table: "t"}
 	for sql, want := range reversals {
 		st := &Statement{Text: sql, Schema: "shop"}
 		after, undo := Reverse(st, srv, name)
@@ -57,13 +59,13 @@ func FuzzReverse(f *testing.F) {
 	}
 	keyed := func() world {
 		w := shop()
-		w[Name{"shop", "t"}].Keys = &Keys{Unique: []UniqueKey{{Name: "i", Parts: []KeyPart{{Column: "a"}}}}}
+		w[tablename.Name{Schema: "shop", Table: "t"}].Keys = &Keys{Unique: []UniqueKey{{Name: "i", Parts: []KeyPart{{Column: "a"}}}}}
 		return w
 	}
 	f.Fuzz(func(t *testing.T, sql string) {
 		st, srv, tables := &Statement{Text: sql, Schema: "shop"}, Server{Version: 80033}, keyed()
 		AddedColumns(st, srv)
-		_, undo := Unwind(st, srv, Name{"shop", "t"}) // it includes Reverse
+		_, undo := Unwind(st, srv, tablename.Name{Schema: "shop", Table: "t"}) // it includes Reverse
 		for _, c := range Apply(st, srv, tables) {
 			if c.Table != nil && undo != nil {
 				c.Table.PromotedKey()

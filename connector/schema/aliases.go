@@ -4,15 +4,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // tableLineage implements event.Lineage for the table that has a name after a
 // step. Equal values give equal results.
 type tableLineage struct {
 	l    *lineage
-	name ddl.Name
+	name tablename.Name
 	last *step // nil: before all steps of that name
 }
 
@@ -24,7 +24,7 @@ func (t tableLineage) Aliases(column string) []event.Alias {
 		return nil
 	}
 	start := trail{table: t.name, column: column}
-	w := &walk{l: t.l, seen: map[trail]bool{start: true}, tables: map[ddl.Name]bool{t.name: true}, visited: map[visit]bool{}}
+	w := &walk{l: t.l, seen: map[trail]bool{start: true}, tables: map[tablename.Name]bool{t.name: true}, visited: map[visit]bool{}}
 	w.back(start, indexOf(t.last)+1)
 	w.forward(start, indexOf(t.last))
 	for _, s := range t.l.byName[t.name] {
@@ -49,7 +49,7 @@ func (t tableLineage) isCopy() bool {
 
 // trail is the name that a column has at some point of a walk.
 type trail struct {
-	table   ddl.Name
+	table   tablename.Name
 	column  string
 	added   bool
 	dropped bool
@@ -60,7 +60,7 @@ func (t trail) alias() event.Alias {
 	return event.Alias{Schema: t.table.Schema, Table: t.table.Table, Column: t.column, Added: t.added, Dropped: t.dropped, Guessed: t.guessed}
 }
 
-func (t trail) in(table ddl.Name) trail {
+func (t trail) in(table tablename.Name) trail {
 	t.table = table
 	return t
 }
@@ -113,8 +113,8 @@ type walk struct {
 	l       *lineage
 	found   []event.Alias
 	seen    map[trail]bool
-	tables  map[ddl.Name]bool // the names that the walk back has reached
-	visited map[visit]bool    // each swap doubles the paths to earlier steps
+	tables  map[tablename.Name]bool // the names that the walk back has reached
+	visited map[visit]bool          // each swap doubles the paths to earlier steps
 }
 
 type visit struct {

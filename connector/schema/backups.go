@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // The binlog shows that CREATE TABLE ... SELECT filled a table, but not from where. So the table
@@ -92,7 +93,7 @@ func (s *originalSearch) explains(original, created ddl.Change) bool {
 
 // candidates returns the tables that have or inherit rules, the likeliest originals first. Of tables
 // that are alike, it returns only a few; see table_index.go.
-func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
+func (s *originalSearch) candidates(created ddl.Change) []tablename.Name {
 	name := created.Name
 	x := s.index()
 	tables := tableSet{}
@@ -114,7 +115,7 @@ func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
 		}
 	}
 	// A table with a rule of its own precedes one that only inherits. Among equals, the same database comes first.
-	rank := map[ddl.Name]int{}
+	rank := map[tablename.Name]int{}
 	for n := range tables {
 		if n == name || len(s.protections(n, s.v.lineage.lineage.of(n, s.after), []string{""})) == 0 {
 			continue // no rule reaches it
@@ -123,11 +124,11 @@ func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
 		if n.Schema != name.Schema {
 			rank[n]++
 		}
-		if !s.ruled.adds(n, ddl.Name{}) {
+		if !s.ruled.adds(n, tablename.Name{}) {
 			rank[n] += 2
 		}
 	}
-	return slices.SortedFunc(maps.Keys(rank), func(a, b ddl.Name) int { return cmp.Or(rank[a]-rank[b], compareNames(a, b)) })
+	return slices.SortedFunc(maps.Keys(rank), func(a, b tablename.Name) int { return cmp.Or(rank[a]-rank[b], tablename.Compare(a, b)) })
 }
 
 // addUnlisted adds the names or patterns of the tables that only the rules mention.
@@ -141,7 +142,7 @@ func (s *originalSearch) addUnlisted(to tableSet, patterns []*rulePattern) {
 	}
 }
 
-func (v *View) probable(n ddl.Name) *ddl.Table {
+func (v *View) probable(n tablename.Name) *ddl.Table {
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	return v.probableDefinition(n)
@@ -149,7 +150,7 @@ func (v *View) probable(n ddl.Name) *ddl.Table {
 
 // probableDefinition returns nil if it knows none. For a reader that starts before the base, that is
 // the base's: it cannot decode rows, but it suffices for a guess. h.mu is held.
-func (v *View) probableDefinition(n ddl.Name) *ddl.Table {
+func (v *View) probableDefinition(n tablename.Name) *ddl.Table {
 	if x := v.at(n); x != nil {
 		return x.Def
 	}
@@ -162,7 +163,7 @@ func (h *History) rosterAndLineage(after *step) tableSet {
 	defer h.mu.Unlock()
 	h.lineage.mu.Lock()
 	defer h.lineage.mu.Unlock()
-	names := slices.DeleteFunc(slices.Collect(maps.Keys(h.lineage.byName)), func(n ddl.Name) bool {
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(h.lineage.byName)), func(n tablename.Name) bool {
 		return isJunction(n) || h.lineage.lastOf(n, after).vacates(n)
 	})
 	if h.servers.roster != nil {
@@ -172,7 +173,7 @@ func (h *History) rosterAndLineage(after *step) tableSet {
 }
 
 // vacates reports whether no table has a name after its step, which may be nil.
-func (s *step) vacates(n ddl.Name) bool { return s != nil && (s.To != n || s.Kind == stepDrop) }
+func (s *step) vacates(n tablename.Name) bool { return s != nil && (s.To != n || s.Kind == stepDrop) }
 
 // definition returns a candidate's definition at the statement, and whether it can be an original.
 // One whose definition is lost or not granted can, unless it is only a copy itself.
@@ -189,13 +190,13 @@ func (s *originalSearch) definition(t tableLineage) (def *ddl.Table, possible bo
 	if def != nil || err != nil {
 		return def, def != nil, err
 	}
-	onlyCopy := t.isCopy() && !s.ruled.adds(t.name, ddl.Name{})
+	onlyCopy := t.isCopy() && !s.ruled.adds(t.name, tablename.Name{})
 	return nil, mayExist && !onlyCopy && !t.last.vacates(t.name), nil
 }
 
 // lookUpOriginal asks the source for a table's definition at the reader's position. The result stays
 // out of the history, where it would change what later statements report.
-func (v *View) lookUpOriginal(n ddl.Name) (def *ddl.Table, mayExist bool, err error) {
+func (v *View) lookUpOriginal(n tablename.Name) (def *ddl.Table, mayExist bool, err error) {
 	if _, scanning := v.src.(looking); scanning || v.originals[n] != nil {
 		return v.originals[n], true, nil
 	}
@@ -218,8 +219,8 @@ func (v *View) lookUpOriginal(n ddl.Name) (def *ddl.Table, mayExist bool, err er
 }
 
 // mayExist judges a table whose lookup has failed, by the statements that this lookup has scanned.
-func (v *View) mayExist(n ddl.Name, here *event.Position) bool {
-	name := event.Name{Schema: n.Schema, Name: n.Table}
+func (v *View) mayExist(n tablename.Name, here *event.Position) bool {
+	name := n
 	for _, u := range v.scanned.list {
 		touches := u.wildcard || slices.Contains(u.names, n)
 		if u.at.within(here) || !touches {
@@ -229,7 +230,7 @@ func (v *View) mayExist(n ddl.Name, here *event.Position) bool {
 			if c.Old == name {
 				return true
 			}
-			if c.Schema == n.Schema && c.Name == n.Table {
+			if c.Target() == n {
 				creates := c.Action == event.ActionCreate && !c.Replaces && !ifNotExists.MatchString(u.statement.Text)
 				return !creates && c.Action != event.ActionRename
 			}
@@ -248,7 +249,7 @@ type protection struct {
 }
 
 // protections returns how rules reach some columns of a table. lineage may be nil.
-func (s *originalSearch) protections(n ddl.Name, lineage event.Lineage, columns []string) map[protection]bool {
+func (s *originalSearch) protections(n tablename.Name, lineage event.Lineage, columns []string) map[protection]bool {
 	found := map[protection]bool{}
 	table := event.Table{Lineage: lineage}
 	for _, column := range columns {
@@ -261,7 +262,7 @@ func (s *originalSearch) protections(n ddl.Name, lineage event.Lineage, columns 
 				found[protection{0, column, a}] = true
 			}
 			for i, f := range s.ruled {
-				if f.Match(a.Schema, a.Table) {
+				if f.MatchName(a.TableName()) {
 					found[protection{i, column, event.Alias{Column: a.Column, Added: a.Added}}] = true
 					for _, input := range inputs { // the rule may hide one, although it matches the backup too
 						found[protection{i, column, event.Alias{Table: "input", Column: input}}] = true
@@ -302,11 +303,11 @@ func visibleColumns(t *ddl.Table) (count int) {
 // emptyDatabases is the ddl.Tables in which every CREATE TABLE succeeds.
 type emptyDatabases struct{}
 
-func (emptyDatabases) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
+func (emptyDatabases) Lookup(n tablename.Name) (ddl.State, *ddl.Table) {
 	if n.Table == "" {
 		return ddl.Known, &ddl.Table{Charset: "utf8mb4"}
 	}
 	return ddl.Absent, nil
 }
 
-func (emptyDatabases) Names(string) []ddl.Name { return nil }
+func (emptyDatabases) Names(string) []tablename.Name { return nil }

@@ -6,11 +6,12 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // original is the table that CREATE TABLE ... LIKE copies.
 type original struct {
-	name ddl.Name
+	name tablename.Name
 	def  *ddl.Table
 }
 
@@ -27,7 +28,7 @@ func (v *View) findOriginal(st *binlog.Statement) (original, error) {
 	if err != nil {
 		return original{}, err
 	}
-	for _, n := range []ddl.Name{to, from} {
+	for _, n := range []tablename.Name{to, from} {
 		if def, err := v.fromSource(n, here, ""); !isTableError(err) {
 			return original{from, def}, err
 		}
@@ -37,16 +38,16 @@ func (v *View) findOriginal(st *binlog.Statement) (original, error) {
 
 // copiesUnknown reports whether st is a new CREATE TABLE ... LIKE that would
 // leave a table unknown although its rows need a definition.
-func (v *View) copiesUnknown(st *binlog.Statement) (from, to ddl.Name, ok bool) {
+func (v *View) copiesUnknown(st *binlog.Statement) (from, to tablename.Name, ok bool) {
 	if !v.nameless || st.Temporary || st.Error != 0 {
 		return from, to, false
 	}
 	parsed := v.statement(st)
 	c := ddl.Describe(parsed, v.srv).First()
-	if c.Object != event.ObjectTable || c.Like == (event.Name{}) {
+	if c.Object != event.ObjectTable || c.Like == (tablename.Name{}) {
 		return from, to, false
 	}
-	from, to = ddl.Name{Schema: c.Like.Schema, Table: c.Like.Name}, ddl.Name{Schema: c.Schema, Table: c.Name}
+	from, to = c.Like, c.Target()
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	if !v.h.defs.known || !v.follows(to.Schema) || len(v.h.defs.places[v.said]) > 0 {
@@ -62,7 +63,7 @@ func (v *View) copiesUnknown(st *binlog.Statement) (from, to ddl.Name, ok bool) 
 // followsTable reports whether statements about a name are kept. A table that is
 // copied or moved out of the followed databases is followed while it exists,
 // because a migration may swap it back in. h.mu is held.
-func (v *View) followsTable(n ddl.Name) bool {
+func (v *View) followsTable(n tablename.Name) bool {
 	switch {
 	case v.follows(n.Schema):
 		return true
@@ -74,7 +75,7 @@ func (v *View) followsTable(n ddl.Name) bool {
 
 // exportedBy returns the tables that a statement makes from followed ones. It returns
 // none in a replay, because the statements after it were skipped. h.mu is held.
-func (v *View) exportedBy(st *binlog.Statement) (names []ddl.Name) {
+func (v *View) exportedBy(st *binlog.Statement) (names []tablename.Name) {
 	if at := (version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, End: st.Next}); at.within(&v.h.defs.read) {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // databaseList proves that a database did not exist. The server logs CREATE
@@ -72,7 +73,7 @@ func (h *History) listDatabases(op Opening) error {
 	defer h.mu.Unlock()
 	h.defs.databases = &databaseList{At: saved(&at), Visible: visible}
 	for _, name := range names {
-		if n := h.defs.srv.Fold(ddl.Name{Schema: name}); h.defs.base[n] == nil {
+		if n := h.defs.srv.Fold(tablename.Name{Schema: name}); h.defs.base[n] == nil {
 			h.defs.databases.add(n.Schema)
 		}
 	}
@@ -89,7 +90,7 @@ type beforeStatement struct {
 	original original
 }
 
-func (b beforeStatement) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
+func (b beforeStatement) Lookup(n tablename.Name) (ddl.State, *ddl.Table) {
 	if b.original.def != nil && n == b.original.name {
 		return ddl.Known, b.original.def
 	}

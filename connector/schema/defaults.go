@@ -5,12 +5,13 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
 // defaults gives a compiled table the defaults of its definition, which may be
 // nil. If the definition leaves one open, it may look them up.
-func (b *Builder) defaults(t *event.Table, n ddl.Name, def *ddl.Table) (err error) {
+func (b *Builder) defaults(t *event.Table, n tablename.Name, def *ddl.Table) (err error) {
 	if def == nil {
 		return nil
 	}
@@ -58,7 +59,7 @@ func columnDefault(c *event.Column, d ddl.Default) *event.Default {
 // resolveDefaults adds the server's current defaults to the definition at the
 // reader's position. Decoding does not depend on them, so later statements are not
 // undone. The outcome is recorded, because a replay must get the same one (I5).
-func (v *View) resolveDefaults(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
+func (v *View) resolveDefaults(n tablename.Name, def *ddl.Table) (*ddl.Table, error) {
 	shown, _, err := v.src.Describe(n)
 	if err != nil && !errors.Is(err, ErrNoTable) {
 		return nil, err

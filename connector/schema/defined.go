@@ -5,6 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxDefined bounds the columns in the definitions attached to one statement
@@ -22,7 +23,7 @@ func (v *View) defined(made []*version) (all []event.Defined) {
 		if x.Table == "" {
 			continue
 		}
-		d := event.Defined{Schema: x.Schema, Name: x.Table, Before: v.h.defs.before(x), After: x.after()}
+		d := event.Defined{Name: x.name(), Before: v.h.defs.before(x), After: x.after()}
 		for _, t := range []*event.Definition{d.Before, d.After} {
 			if t != nil {
 				columns += len(t.Columns)
@@ -97,7 +98,7 @@ func definition(t *ddl.Table) *event.Definition {
 
 // Former returns what a table was before the latest statement that removed it, or
 // nil if that is not known.
-func (h *History) Former(n ddl.Name) *ddl.Table {
+func (h *History) Former(n tablename.Name) *ddl.Table {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	list := h.defs.lists[n]
@@ -118,12 +119,12 @@ func (h *History) Former(n ddl.Name) *ddl.Table {
 // FormerTables lists the tables that the latest DROP or CREATE OR REPLACE of a database removed. It
 // returns nil if they are not known, and an empty list if a saved history has never seen any,
 // as after DROP DATABASE IF EXISTS.
-func (h *History) FormerTables(schema string) (names []ddl.Name) {
-	database := ddl.Name{Schema: schema}
+func (h *History) FormerTables(schema string) (names []tablename.Name) {
+	database := tablename.Name{Schema: schema}
 	known := h.Former(database) != nil // only a known database has a complete list of tables
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	names = []ddl.Name{}
+	names = []tablename.Name{}
 	for _, drop := range slices.Backward(h.defs.lists[database]) {
 		replaces := drop.State == ddl.Known && len(h.defs.places[drop.place()]) > 1
 		if drop.State != ddl.Absent && !replaces || drop.Looked {

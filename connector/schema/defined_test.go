@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // definitionsOf formats the definitions that a statement carries: "t: a b -> a b c".
@@ -26,7 +27,7 @@ func definitionsOf(st *binlog.Statement) string {
 	}
 	var out []string
 	for _, d := range st.Defined {
-		out = append(out, fmt.Sprintf("%s: %s -> %s", d.Name, columns(d.Before), columns(d.After)))
+		out = append(out, fmt.Sprintf("%s: %s -> %s", d.Table, columns(d.Before), columns(d.After)))
 	}
 	slices.Sort(out)
 	return strings.Join(out, "; ")
@@ -64,7 +65,7 @@ func TestDefinedI5(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Fatalf("got %q\nwant %q", got, want)
 	}
-	w := ddl.Name{Schema: "shop", Table: "w"}
+	w := tablename.Name{Schema: "shop", Table: "w"}
 	check := func(what string, h *History) {
 		t.Helper()
 		for from := h.defs.at.Offset; from < 1100; from += 100 { // earlier versions may be dropped
@@ -122,7 +123,7 @@ func TestDefinedBeforeBaseI6(t *testing.T) {
 		src.at = positionAt(st.Next)
 		got = append(got, definitionsOf(&c))
 	}
-	if s, _ := v.def(ddl.Name{Schema: "shop", Table: "u"}); s != ddl.Known {
+	if s, _ := v.def(tablename.Name{Schema: "shop", Table: "u"}); s != ddl.Known {
 		t.Error("u is not known after its only statement")
 	}
 	if !slices.Equal(got, want) {
@@ -146,7 +147,7 @@ func TestDefinedBoundI9(t *testing.T) {
 	h := begun(&box{}, 100, 100)
 	var names []string
 	for i := range 2 * maxDefined / 200 {
-		n := ddl.Name{Schema: "shop", Table: fmt.Sprintf("t%d", i)}
+		n := tablename.Name{Schema: "shop", Table: fmt.Sprintf("t%d", i)}
 		h.defs.base[n] = integer(make([]string, 200)...)
 		names = append(names, n.Table)
 	}
@@ -158,7 +159,7 @@ func TestDefinedBoundI9(t *testing.T) {
 	if many[0] != "" || many[1] != "" {
 		t.Errorf("many: %d and %d bytes", len(many[0]), len(many[1]))
 	}
-	if s, _ := v.def(ddl.Name{Schema: "shop", Table: "y"}); s != ddl.Absent {
+	if s, _ := v.def(tablename.Name{Schema: "shop", Table: "y"}); s != ddl.Absent {
 		t.Error("the database is still there")
 	}
 	h.Detach()

@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // definitions holds what each table was at each position. History.mu guards it. Only its
@@ -16,12 +17,12 @@ type definitions struct {
 	srv    ddl.Server     // Version is that of the current server
 	at     event.Position // where base was read
 	read   event.Position // every statement up to here has been processed
-	base   map[ddl.Name]*ddl.Table
-	lists  map[ddl.Name][]*version
+	base   map[tablename.Name]*ddl.Table
+	lists  map[tablename.Name][]*version
 	places map[string][]*version // by the statement
 
-	earlier   map[ddl.Name][]*inherited // for readers before at, from a server with other positions
-	databases *databaseList             // nil: not listed yet
+	earlier   map[tablename.Name][]*inherited // for readers before at, from a server with other positions
+	databases *databaseList                   // nil: not listed yet
 	pool      tablepool.Pool
 
 	// Built at their first use.
@@ -30,11 +31,11 @@ type definitions struct {
 }
 
 func newDefinitions() definitions {
-	return definitions{base: map[ddl.Name]*ddl.Table{}, lists: map[ddl.Name][]*version{}, places: map[string][]*version{}}
+	return definitions{base: map[tablename.Name]*ddl.Table{}, lists: map[tablename.Name][]*version{}, places: map[string][]*version{}}
 }
 
 // touch updates the encoder and the index after a name's entries have changed.
-func (d *definitions) touch(n ddl.Name) {
+func (d *definitions) touch(n tablename.Name) {
 	if d.encoder != nil {
 		d.encoder.changed[n] = true
 	}
@@ -43,7 +44,7 @@ func (d *definitions) touch(n ddl.Name) {
 	}
 }
 
-func (d *definitions) index(n ddl.Name) {
+func (d *definitions) index(n tablename.Name) {
 	switch tables := d.bySchema[n.Schema]; {
 	case d.base[n] == nil && len(d.lists[n]) == 0:
 		if delete(tables, n.Table); len(tables) == 0 {
@@ -57,8 +58,8 @@ func (d *definitions) index(n ddl.Name) {
 }
 
 // names returns the names in a database that have an entry, including its own. "" selects all databases.
-func (d *definitions) names(schema string) map[ddl.Name]bool {
-	names := map[ddl.Name]bool{}
+func (d *definitions) names(schema string) map[tablename.Name]bool {
+	names := map[tablename.Name]bool{}
 	if schema == "" {
 		for n := range d.base {
 			names[n] = true
@@ -75,13 +76,13 @@ func (d *definitions) names(schema string) map[ddl.Name]bool {
 		}
 	}
 	for table := range d.bySchema[schema] {
-		names[ddl.Name{Schema: schema, Table: table}] = true
+		names[tablename.Name{Schema: schema, Table: table}] = true
 	}
 	return names
 }
 
 // setBase sets a table's definition in base. nil removes it.
-func (d *definitions) setBase(n ddl.Name, t *ddl.Table) {
+func (d *definitions) setBase(n tablename.Name, t *ddl.Table) {
 	if d.base[n] = t; t == nil {
 		delete(d.base, n)
 	}
@@ -107,7 +108,7 @@ func (d *definitions) insert(i int, v *version) {
 }
 
 // baseDefinition returns a definition from base, or nil.
-func (d *definitions) baseDefinition(n ddl.Name) *ddl.Table {
+func (d *definitions) baseDefinition(n tablename.Name) *ddl.Table {
 	if t := d.base[n]; t != tablepool.Omitted {
 		return t
 	}
@@ -116,7 +117,7 @@ func (d *definitions) baseDefinition(n ddl.Name) *ddl.Table {
 
 // tracks reports whether the history has an entry for a database.
 func (d *definitions) tracks(schema string) bool {
-	n := ddl.Name{Schema: schema}
+	n := tablename.Name{Schema: schema}
 	return d.base[n] != nil || len(d.lists[n]) > 0
 }
 
@@ -127,7 +128,7 @@ func (d *definitions) describes(srv ddl.Server) bool {
 
 // dropVersions removes some of a table's versions, and reports whether there
 // were any.
-func (d *definitions) dropVersions(n ddl.Name, drop func(i int, v *version) bool) bool {
+func (d *definitions) dropVersions(n tablename.Name, drop func(i int, v *version) bool) bool {
 	var kept []*version
 	for i, v := range d.lists[n] {
 		if !drop(i, v) {
@@ -150,7 +151,7 @@ func (d *definitions) dropVersions(n ddl.Name, drop func(i int, v *version) bool
 }
 
 // forget forces a new lookup of a table.
-func (d *definitions) forget(n ddl.Name) bool {
+func (d *definitions) forget(n tablename.Name) bool {
 	_, there := d.base[n]
 	there = there || len(d.lists[n]) > 0
 	delete(d.base, n)
@@ -164,7 +165,7 @@ func (d *definitions) forget(n ddl.Name) bool {
 
 // omitUncaptured drops the definitions of tables that are not captured. They are
 // looked up if such a table is renamed to a captured name.
-func (d *definitions) omitUncaptured(captured func(ddl.Name) bool) {
+func (d *definitions) omitUncaptured(captured func(tablename.Name) bool) {
 	for n := range d.base {
 		if n.Table != "" && captured != nil && !captured(n) && len(d.lists[n]) == 0 {
 			d.setBase(n, tablepool.Omitted)
@@ -200,8 +201,8 @@ func (d *definitions) all(yield func(*ddl.Table) bool) {
 func (d *definitions) retain() { d.pool.Retain(d.all) }
 
 // gone reports whether a table is known not to exist.
-func (d *definitions) gone(n ddl.Name) bool {
-	return d.base[ddl.Name{Schema: n.Schema}] != nil && d.base[n] == nil && len(d.lists[n]) == 0
+func (d *definitions) gone(n tablename.Name) bool {
+	return d.base[tablename.Name{Schema: n.Schema}] != nil && d.base[n] == nil && len(d.lists[n]) == 0
 }
 
 // moveBase folds the versions before a position into base.

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // People exclude a template because it is empty, so the tables that are made from it must be published.
@@ -29,7 +30,7 @@ const maxEmptyTables = 10_000
 
 // emptyTable is stored.
 type emptyTable struct {
-	ddl.Name
+	tablename.Name
 	From *savedPlace `json:"from,omitempty"` // nil: it has been empty since it was created
 
 	asking bool // the query has not answered yet, so this only notices row events
@@ -37,7 +38,7 @@ type emptyTable struct {
 
 // emptyTables is guarded by History.mu.
 type emptyTables struct {
-	tables map[ddl.Name]*emptyTable
+	tables map[tablename.Name]*emptyTable
 	any    atomic.Bool // spares row events the lock
 
 	exclusions []string // the patterns for which the source has been asked
@@ -45,7 +46,7 @@ type emptyTables struct {
 
 func (e *emptyTables) add(t *emptyTable) {
 	if e.tables == nil {
-		e.tables = map[ddl.Name]*emptyTable{}
+		e.tables = map[tablename.Name]*emptyTable{}
 	}
 	if len(e.tables) < maxEmptyTables {
 		e.tables[t.Name] = t
@@ -60,7 +61,7 @@ func (e *emptyTables) clear() {
 }
 
 func (e *emptyTables) saved() (tables []*emptyTable) {
-	for _, n := range slices.SortedFunc(maps.Keys(e.tables), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(e.tables), tablename.Compare) {
 		if t := e.tables[n]; !t.asking {
 			tables = append(tables, t)
 		}
@@ -69,7 +70,7 @@ func (e *emptyTables) saved() (tables []*emptyTable) {
 }
 
 // forgetEmpty makes a table count as having rows. h.mu is held.
-func (h *History) forgetEmpty(n ddl.Name) {
+func (h *History) forgetEmpty(n tablename.Name) {
 	if h.empty.tables[n] != nil {
 		delete(h.empty.tables, n)
 		h.empty.any.Store(len(h.empty.tables) > 0)
@@ -84,7 +85,7 @@ func (h *History) Wrote(schema, table string) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.forgetEmpty(h.defs.srv.Fold(ddl.Name{Schema: schema, Table: table}))
+	h.forgetEmpty(h.defs.srv.Fold(tablename.Name{Schema: schema, Table: table}))
 }
 
 // WroteUnseen is like Wrote for changes without row events. They concern the tables that
@@ -109,7 +110,7 @@ func (h *History) KnowsEmptyTables() bool { return h.empty.any.Load() }
 
 // EmptyQuery asks the source which of the tables that wanted accepts are empty. It also returns
 // the end of the binlog after its last query.
-type EmptyQuery func(wanted func(ddl.Name) bool) (empty []ddl.Name, end event.Position, err error)
+type EmptyQuery func(wanted func(tablename.Name) bool) (empty []tablename.Name, end event.Position, err error)
 
 // FindEmpty looks for excluded tables that are empty, unless it has done so for the same exclusions.
 // rules is the history that has those. Readers may be running, because their row events outdate the answer.
@@ -128,9 +129,9 @@ func (h *History) FindEmpty(rules *History, query EmptyQuery) error {
 	if done || len(patterns) == 0 {
 		return nil
 	}
-	asked := map[ddl.Name]*emptyTable{}
-	empty, end, err := query(func(n ddl.Name) bool {
-		if !exclusions.adds(n, ddl.Name{}) || tablefilter.IsSystem(n.Schema) {
+	asked := map[tablename.Name]*emptyTable{}
+	empty, end, err := query(func(n tablename.Name) bool {
+		if !exclusions.adds(n, tablename.Name{}) || tablefilter.IsSystem(n.Schema) {
 			return false
 		}
 		h.mu.Lock()
@@ -152,7 +153,7 @@ func (h *History) FindEmpty(rules *History, query EmptyQuery) error {
 		asked[n].asking = false
 		h.saver.changed()
 	}
-	maps.DeleteFunc(h.empty.tables, func(n ddl.Name, t *emptyTable) bool { return t == asked[n] && t.asking })
+	maps.DeleteFunc(h.empty.tables, func(n tablename.Name, t *emptyTable) bool { return t == asked[n] && t.asking })
 	h.empty.any.Store(len(h.empty.tables) > 0)
 	return err
 }
@@ -165,7 +166,7 @@ func (v *View) followEmpty(st *ddl.Statement, about *event.Statement, created dd
 	defer h.mu.Unlock()
 	movesRows := slices.ContainsFunc(about.Changes, func(c event.Change) bool { return c.Moved })
 	for _, c := range about.Changes {
-		n := ddl.Name{Schema: c.Schema, Table: c.Name}
+		n := c.Target()
 		keepsTable := c.Action == event.ActionAlter || c.Action == event.ActionTruncate
 		onlyCreates := c.Action == event.ActionCreate && !c.Replaces
 		addsNoRows := keepsTable || onlyCreates
@@ -179,14 +180,14 @@ func (v *View) followEmpty(st *ddl.Statement, about *event.Statement, created dd
 			}
 		default:
 			h.forgetEmpty(n)
-			h.forgetEmpty(ddl.Name{Schema: c.Old.Schema, Table: c.Old.Name})
+			h.forgetEmpty(c.Old)
 		}
 	}
 	first := about.First()
-	n := ddl.Name{Schema: first.Schema, Table: first.Name}
+	n := first.Target()
 	// A CREATE TABLE ... SELECT that is logged as such lists no columns, and has no row events.
-	showsColumns := allColumns(created.Table) != nil || first.Like != event.Name{}
-	if !showsColumns || !exclusions.adds(n, ddl.Name{}) {
+	showsColumns := allColumns(created.Table) != nil || first.Like != tablename.Name{}
+	if !showsColumns || !exclusions.adds(n, tablename.Name{}) {
 		return
 	}
 	if state, _ := v.Lookup(n); state == ddl.Absent || !mayKeepTable(st) {

@@ -10,12 +10,13 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/paged"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // encoder caches the JSON of definitions, so that a statement encodes only its own
 // tables again. The text of the others stays the same, so the store need not write it.
 type encoder struct {
-	changed map[ddl.Name]bool // since the last call of append
+	changed map[tablename.Name]bool // since the last call of append
 
 	tables   section[savedTable]
 	versions section[savedVersion]
@@ -24,7 +25,7 @@ type encoder struct {
 }
 
 func newEncoder(d *definitions) *encoder {
-	e := &encoder{changed: map[ddl.Name]bool{}, shared: sharedTables{refs: map[*ddl.Table]int{}}}
+	e := &encoder{changed: map[tablename.Name]bool{}, shared: sharedTables{refs: map[*ddl.Table]int{}}}
 	for n := range d.names("") {
 		e.changed[n] = true
 	}
@@ -36,17 +37,17 @@ func newEncoder(d *definitions) *encoder {
 
 // append appends the members of savedHistory that hold d's tables.
 func (e *encoder) append(dst []byte, d *definitions) []byte {
-	for _, n := range slices.SortedFunc(maps.Keys(e.changed), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(e.changed), tablename.Compare) {
 		e.update(d, n)
 	}
-	e.changed = map[ddl.Name]bool{}
+	e.changed = map[tablename.Name]bool{}
 	dst = appendArray(dst, "tables", &e.tables.Map)
 	dst = appendArray(dst, "versions", &e.versions.Map)
 	dst = appendArray(dst, "earlier", &e.earlier.Map)
 	return appendArray(dst, "definitions", &e.shared.list)
 }
 
-func (e *encoder) update(d *definitions, n ddl.Name) {
+func (e *encoder) update(d *definitions, n tablename.Name) {
 	var tables []savedTable
 	if t, ok := d.base[n]; ok {
 		tables = []savedTable{{Schema: n.Schema, Table: n.Table, Ref: e.shared.acquire(d.baseDefinition(n)), Omitted: t == tablepool.Omitted}}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // I5, I6: Each save has all changes since the one before.
@@ -19,7 +20,7 @@ func TestEverySaveIsComplete(t *testing.T) {
 	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	for step := range uint64(400) {
 		at := positionAt(200 + 100*step)
-		n, other := ddl.Name{Schema: "shop", Table: fmt.Sprint("t", random.IntN(20))}, fmt.Sprint("t", random.IntN(20))
+		n, other := tablename.Name{Schema: "shop", Table: fmt.Sprint("t", random.IntN(20))}, fmt.Sprint("t", random.IntN(20))
 		statements := []string{
 			"CREATE TABLE %s (a INT)", "CREATE TABLE %s LIKE " + other, "RENAME TABLE %s TO " + other, "DROP TABLE %s",
 			"ALTER TABLE %s ADD " + other + " INT", "ALTER TABLE %s FROBNICATE",
@@ -67,10 +68,10 @@ func (*discardingBox) Save(context.Context, []byte) error { return nil }
 
 func TestStatementsDoNotGrowWithTheTables(t *testing.T) {
 	allocated := func(databases int) uint64 {
-		base, def := map[ddl.Name]*ddl.Table{}, integer("a")
+		base, def := map[tablename.Name]*ddl.Table{}, integer("a")
 		for i := range databases * 50 {
 			schema := fmt.Sprint("tenant", i/50)
-			base[ddl.Name{Schema: schema}], base[ddl.Name{Schema: schema, Table: fmt.Sprint("t", i%50)}] = &ddl.Table{}, def
+			base[tablename.Name{Schema: schema}], base[tablename.Name{Schema: schema, Table: fmt.Sprint("t", i%50)}] = &ddl.Table{}, def
 		}
 		h := NewHistory(&discardingBox{})
 		h.ReuseSavedData()

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // format is the version that is written. Format 1 stores every definition in
@@ -80,7 +81,7 @@ func (h *History) encode(dst []byte) ([]byte, error) {
 		s.MariaDB, s.Caseless, s.Supplier = d.srv.MariaDB, d.srv.Caseless, h.servers.supplier
 		s.At, s.Read, s.Databases = saved(&d.at), saved(&d.read), d.databases
 		s.Empty = h.empty.saved()
-		for _, n := range slices.SortedFunc(maps.Keys(h.skips), compareNames) {
+		for _, n := range slices.SortedFunc(maps.Keys(h.skips), tablename.Compare) {
 			s.Passed = append(s.Passed, h.skips[n]...)
 		}
 	}
@@ -130,7 +131,7 @@ func (h *History) decode(data []byte) error {
 	if err := h.defs.decode(&s); err != nil {
 		return err
 	}
-	decisions := map[ddl.Name][]*decision{}
+	decisions := map[tablename.Name][]*decision{}
 	for _, d := range s.Passed {
 		if d == nil || d.Schema == "" || d.Table == "" || d.Definition == "" {
 			return errors.New("invalid record of skipped rows")
@@ -154,9 +155,9 @@ func (h *History) decode(data []byte) error {
 }
 
 func (d *definitions) decode(s *savedHistory) (err error) {
-	var stale []ddl.Name
+	var stale []tablename.Name
 	interned := map[*ddl.Table]*ddl.Table{}
-	load := func(n ddl.Name, state ddl.State, t *ddl.Table, ref int) (*ddl.Table, error) {
+	load := func(n tablename.Name, state ddl.State, t *ddl.Table, ref int) (*ddl.Table, error) {
 		if ref > 0 && ref <= len(s.Shared) {
 			t, ref = s.Shared[ref-1], 0
 		}
@@ -176,7 +177,7 @@ func (d *definitions) decode(s *savedHistory) (err error) {
 		if t.Omitted {
 			t.Def = tablepool.Omitted
 		}
-		n := ddl.Name{Schema: t.Schema, Table: t.Table}
+		n := tablename.Name{Schema: t.Schema, Table: t.Table}
 		if d.base[n], err = load(n, ddl.Known, t.Def, t.Ref); err != nil {
 			return err
 		}
@@ -189,7 +190,7 @@ func (d *definitions) decode(s *savedHistory) (err error) {
 		d.append(v)
 	}
 	for _, x := range s.Earlier {
-		n := ddl.Name{Schema: x.Schema, Table: x.Table}
+		n := tablename.Name{Schema: x.Schema, Table: x.Table}
 		def, err := load(n, ddl.Unknown, nil, x.Ref)
 		if err != nil {
 			return err

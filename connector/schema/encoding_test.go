@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func reload(t *testing.T, k Store) *History {
@@ -67,7 +67,7 @@ func (b *smallBox) Save(ctx context.Context, data []byte) error {
 func TestFullHistoryOmitsUncapturedTables(t *testing.T) {
 	k := &smallBox{box{cursors: []event.Position{positionAt(200)}}}
 	h := begun(k, 100, 100)
-	o := ViewOptions{Source: &present{}, Server: srv, Captured: func(n ddl.Name) bool { return n == shopT }}
+	o := ViewOptions{Source: &present{}, Server: srv, Captured: func(n tablename.Name) bool { return n == shopT }}
 	if err := h.View(positionAt(100), o).Changed(said(200, "CREATE TABLE big (e ENUM('"+strings.Repeat("x", 2000)+"'))")); err != nil {
 		t.Fatal(err)
 	}

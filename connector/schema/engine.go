@@ -1,6 +1,9 @@
 package schema
 
-import "github.com/binlogmq/binlogmq/connector/ddl"
+import (
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
+)
 
 // Transactional reports whether a table is known to use InnoDB at the reader's
 // position, so that a rollback undoes its changes. It may query the source. It
@@ -10,7 +13,7 @@ func (b *Builder) Transactional(schema, table string) (bool, error) {
 	if v == nil {
 		return false, nil
 	}
-	n := v.srv.Fold(ddl.Name{Schema: schema, Table: table})
+	n := v.srv.Fold(tablename.Name{Schema: schema, Table: table})
 	if state, def := v.def(n); state == ddl.Known {
 		return def.InnoDB, nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // At a first start, the source may already have copies of protected tables, and no statement shows
@@ -24,11 +25,11 @@ import (
 
 // Catalog describes the tables that exist now.
 type Catalog struct {
-	Tables   func() ([]ddl.Name, error) // all that the account can see
-	Captured func(ddl.Name) bool
+	Tables   func() ([]tablename.Name, error) // all that the account can see
+	Captured func(tablename.Name) bool
 
 	// Definitions returns those of the selected databases.
-	Definitions func(selected func(schema string) bool) (map[ddl.Name]*ddl.Table, error)
+	Definitions func(selected func(schema string) bool) (map[tablename.Name]*ddl.Table, error)
 }
 
 // HasRules reports whether [History.SetRules] was given any rule.
@@ -73,19 +74,19 @@ func (h *History) FindCopies(c Catalog) error {
 }
 
 // linksByName returns the steps for work tables, and the guesses that the columns have yet to confirm.
-func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (work, guesses []step) {
+func (l *lineage) linksByName(names []tablename.Name, captured func(tablename.Name) bool) (work, guesses []step) {
 	columnRules := l.knownRules(true)
 	rowRules := l.rowRules()
 	exclusions := l.exclusionRules()
 	tables := setOf(names)
-	names = slices.SortedFunc(maps.Keys(tables), compareNames)
+	names = slices.SortedFunc(maps.Keys(tables), tablename.Compare)
 
 	// Column rules also reach other databases. One tenant stands for all that have a table of that name.
-	ruledByTable := map[string][]ddl.Name{}
+	ruledByTable := map[string][]tablename.Name{}
 	for _, rule := range columnRules {
 		seen := map[string]bool{}
 		for _, n := range names {
-			if !seen[n.Table] && rule.Match(n.Schema, n.Table) {
+			if !seen[n.Table] && rule.MatchName(n) {
 				seen[n.Table] = true
 				ruledByTable[n.Table] = append(ruledByTable[n.Table], n)
 			}
@@ -97,7 +98,7 @@ func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (w
 		}
 		if originals := toolcopy.Originals(n.Table); originals != nil { // other rules know these names themselves
 			for _, table := range originals {
-				if from := (ddl.Name{Schema: n.Schema, Table: table}); exclusions.adds(from, n) {
+				if from := (tablename.Name{Schema: n.Schema, Table: table}); exclusions.adds(from, n) {
 					work = append(work, step{Kind: stepCopy, From: from, To: n})
 				}
 			}
@@ -106,7 +107,7 @@ func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (w
 		originals := tableSet{}
 		for _, word := range wordsOf(n.Table) {
 			// The original may be in the same database, or for column rules in any.
-			local := ddl.Name{Schema: n.Schema, Table: word}
+			local := tablename.Name{Schema: n.Schema, Table: word}
 			_, exists := tables[local]
 			if exists && (columnRules.adds(local, n) || rowRules.adds(local, n)) {
 				originals[local] = nil
@@ -118,7 +119,7 @@ func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (w
 				}
 			}
 		}
-		for _, from := range slices.SortedFunc(maps.Keys(originals), compareNames) {
+		for _, from := range slices.SortedFunc(maps.Keys(originals), tablename.Compare) {
 			guesses = append(guesses, step{Kind: stepCopy, From: from, To: n, Guessed: true, OwnDeletes: true})
 		}
 	}

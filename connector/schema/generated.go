@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A generated column can repeat a protected value (I16), so the lineage also knows which columns
@@ -20,7 +21,7 @@ import (
 
 // shownGenerated has the generated columns that information_schema has ever shown. lineage.mu guards it.
 type shownGenerated struct {
-	tables  map[ddl.Name]ddl.Generated
+	tables  map[tablename.Name]ddl.Generated
 	listed  bool   // all captured databases were read, which release 0.9 did not do
 	derived bool   // that included the derived inputs, which release 1.0 did not know
 	text    []byte // the JSON of savedGenerated, or nil if it is outdated
@@ -33,7 +34,7 @@ type savedGenerated struct {
 }
 
 type generatedTable struct {
-	ddl.Name
+	tablename.Name
 	Columns ddl.Generated `json:"columns"`
 }
 
@@ -44,7 +45,7 @@ func (g *shownGenerated) appendSaved(dst []byte) []byte {
 	}
 	if g.text == nil {
 		saved := savedGenerated{Listed: g.listed, Derived: g.derived}
-		for _, n := range slices.SortedFunc(maps.Keys(g.tables), compareNames) {
+		for _, n := range slices.SortedFunc(maps.Keys(g.tables), tablename.Compare) {
 			saved.Tables = append(saved.Tables, generatedTable{n, g.tables[n]})
 		}
 		g.text, _ = json.Marshal(saved) // plain data
@@ -60,7 +61,7 @@ func (l *lineage) loadGenerated(saved savedGenerated) {
 	l.shown.derived = saved.Derived
 	l.shown.text = nil
 	earlier := l.shown.tables
-	l.shown.tables = map[ddl.Name]ddl.Generated{}
+	l.shown.tables = map[tablename.Name]ddl.Generated{}
 	for _, t := range saved.Tables {
 		l.shown.tables[t.Name] = t.Columns
 	}
@@ -70,7 +71,7 @@ func (l *lineage) loadGenerated(saved savedGenerated) {
 }
 
 // ShowGenerated records the generated columns that information_schema shows for a table.
-func (h *History) ShowGenerated(n ddl.Name, columns ddl.Generated) {
+func (h *History) ShowGenerated(n tablename.Name, columns ddl.Generated) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	l := &h.lineage
@@ -83,7 +84,7 @@ func (h *History) ShowGenerated(n ddl.Name, columns ddl.Generated) {
 }
 
 // show reports whether anything was new. l.mu is held.
-func (l *lineage) show(n ddl.Name, columns ddl.Generated) (changed bool) {
+func (l *lineage) show(n tablename.Name, columns ddl.Generated) (changed bool) {
 	for column, inputs := range columns {
 		if known := l.shown.tables[n]; !containsAll(known[column], inputs) {
 			l.shown.tables[n] = withInputs(known, column, inputs)
@@ -157,7 +158,7 @@ func generationOf(st *ddl.Statement, srv ddl.Server, about *event.Statement) []*
 		c = about.Changes[i]
 	}
 	unsure := st.Error != 0 || st.Temporary || conditional.MatchString(st.Text)
-	return []*step{{Kind: stepColumns, To: ddl.Name{Schema: c.Schema, Table: c.Name}, Generated: columns, Unsure: unsure}}
+	return []*step{{Kind: stepColumns, To: c.Target(), Generated: columns, Unsure: unsure}}
 }
 
 // defines reports whether a column has new values after the step, so that earlier inputs do not count.
@@ -208,7 +209,7 @@ func (t tableLineage) inputs(column string, w inputWalk) []string {
 	later.forward(start, at)
 	for _, a := range later.found {
 		if !a.Dropped {
-			inputs = union(inputs, w.of(l.shown.tables[ddl.Name{Schema: a.Schema, Table: a.Table}], strings.ToLower(a.Column)))
+			inputs = union(inputs, w.of(l.shown.tables[a.TableName()], strings.ToLower(a.Column)))
 		}
 	}
 	for _, s := range slices.Backward(l.byName[t.name]) {
@@ -244,7 +245,7 @@ func (w inputWalk) of(g ddl.Generated, column string) []string { return g.Inputs
 
 // back returns the inputs that a column has before the step with an index. A column that was
 // generated keeps them when it becomes a plain one, because it also keeps its values.
-func (w inputWalk) back(n ddl.Name, column string, before int) (inputs []string) {
+func (w inputWalk) back(n tablename.Name, column string, before int) (inputs []string) {
 	shown := w.of(w.l.shown.tables[n], column)
 	s := w.l.lastOf(n, &step{index: before - 1})
 	if s == nil || s.Kind == stepCreate {
@@ -273,8 +274,8 @@ func (w inputWalk) back(n ddl.Name, column string, before int) (inputs []string)
 }
 
 // generating returns the names that may have generated columns, or their values. l.mu is held.
-func (l *lineage) generating() map[ddl.Name]bool {
-	names := map[ddl.Name]bool{}
+func (l *lineage) generating() map[tablename.Name]bool {
+	names := map[tablename.Name]bool{}
 	for n := range l.shown.tables {
 		names[n] = true
 	}
@@ -287,11 +288,11 @@ func (l *lineage) generating() map[ddl.Name]bool {
 }
 
 // pruneShown forgets the tables that are gone, unless a step leads to them. l.mu is held.
-func (l *lineage) pruneShown(gone func(ddl.Name) bool) {
-	origins := map[ddl.Name]bool{}
+func (l *lineage) pruneShown(gone func(tablename.Name) bool) {
+	origins := map[tablename.Name]bool{}
 	for _, s := range l.steps {
 		origins[s.From] = true
 	}
-	maps.DeleteFunc(l.shown.tables, func(n ddl.Name, _ ddl.Generated) bool { return gone(n) && !origins[n] && l.byName[n] == nil })
+	maps.DeleteFunc(l.shown.tables, func(n tablename.Name, _ ddl.Generated) bool { return gone(n) && !origins[n] && l.byName[n] == nil })
 	l.shown.text = nil
 }

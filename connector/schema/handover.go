@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // handover continues a history on another server. It follows the new server's
@@ -20,7 +21,7 @@ type handover struct {
 	*opener
 	former Supplier
 
-	theirs map[ddl.Name]*ddl.Table // the new server's definitions at end
+	theirs map[tablename.Name]*ddl.Table // the new server's definitions at end
 	end    event.Position
 	last   event.Position // the last transaction end up to end; readers do not report other positions
 }
@@ -155,9 +156,9 @@ func (x *handover) followToEnd(trial *History) (from event.Position, err error) 
 }
 
 // differing returns the tables and databases that the new server does not confirm.
-func (x *handover) differing(trial *History) map[ddl.Name]bool {
+func (x *handover) differing(trial *History) map[tablename.Name]bool {
 	v := trial.View(x.last, x.o)
-	names, differing := trial.defs.names(""), map[ddl.Name]bool{}
+	names, differing := trial.defs.names(""), map[tablename.Name]bool{}
 	for n := range x.theirs {
 		names[n] = true
 	}
@@ -185,7 +186,7 @@ func (x *handover) differing(trial *History) map[ddl.Name]bool {
 // newVersions undoes the statements between v's start and the end of the binlog
 // for the differing tables. A table becomes unknown if that is impossible, so
 // that its rows stop the stream.
-func (x *handover) newVersions(v *View, differing map[ddl.Name]bool) (versions []*version, err error) {
+func (x *handover) newVersions(v *View, differing map[tablename.Name]bool) (versions []*version, err error) {
 	candidates := maps.Clone(differing)
 	if err := v.scanAhead(v.start, x.end, func(u *upcoming) {
 		for _, n := range u.names { // a differing table may have had any of these names
@@ -194,7 +195,7 @@ func (x *handover) newVersions(v *View, differing map[ddl.Name]bool) (versions [
 	}); err != nil {
 		return nil, err
 	}
-	made := func(n ddl.Name, at *event.Position, t *ddl.Table) {
+	made := func(n tablename.Name, at *event.Position, t *ddl.Table) {
 		state := ddl.Known
 		if t == nil {
 			state = ddl.Unknown
@@ -202,7 +203,7 @@ func (x *handover) newVersions(v *View, differing map[ddl.Name]bool) (versions [
 		versions = append(versions, lookedUp(n, at, state, t))
 	}
 	remaining := maps.Clone(differing)
-	for _, n := range slices.SortedFunc(maps.Keys(candidates), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(candidates), tablename.Compare) {
 		path, err := v.trace(n, v.start, x.end)
 		if err != nil {
 			return nil, err
@@ -222,14 +223,14 @@ func (x *handover) newVersions(v *View, differing map[ddl.Name]bool) (versions [
 			delete(remaining, path.name)
 		}
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(remaining), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(remaining), tablename.Compare) {
 		made(n, &x.last, x.definition(n))
 	}
 	return versions, nil
 }
 
 // definition returns what the new server shows for a name, or nil.
-func (x *handover) definition(n ddl.Name) *ddl.Table {
+func (x *handover) definition(n tablename.Name) *ddl.Table {
 	if t := x.theirs[n]; t != tablepool.Omitted {
 		return t
 	}

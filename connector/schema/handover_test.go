@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // transaction is a statement, or else a row of shop.t.
@@ -31,16 +32,16 @@ type node struct {
 	here   event.Position
 }
 
-type catalog map[ddl.Name]*ddl.Table
+type catalog map[tablename.Name]*ddl.Table
 
-func (c catalog) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
+func (c catalog) Lookup(n tablename.Name) (ddl.State, *ddl.Table) {
 	if c[n] == nil {
 		return ddl.Absent, nil
 	}
 	return ddl.Known, c[n]
 }
 
-func (c catalog) Names(string) []ddl.Name { return slices.Collect(maps.Keys(c)) }
+func (c catalog) Names(string) []tablename.Name { return slices.Collect(maps.Keys(c)) }
 
 // eachPair runs a test on two servers that have the same table.
 func eachPair(t *testing.T, test func(t *testing.T, a, b *node, k *box)) {
@@ -98,7 +99,7 @@ func (s *node) statement(i int) *binlog.Statement {
 
 func (s *node) Here() (event.Position, error) { return s.here, nil }
 
-func (s *node) Describe(n ddl.Name) (*ddl.Table, event.Position, error) {
+func (s *node) Describe(n tablename.Name) (*ddl.Table, event.Position, error) {
 	if s.tables[n] == nil {
 		return nil, s.after(len(s.log)), ErrNoTable
 	}
@@ -134,7 +135,7 @@ func (s *node) scan(from, to event.Position, visit func(*binlog.Statement) error
 func (s *node) open(h *History, from int) *Builder {
 	s.t.Helper()
 	start, end := s.after(from), s.after(len(s.log))
-	current := func(func(string) bool) (map[ddl.Name]*ddl.Table, event.Position, error) {
+	current := func(func(string) bool) (map[tablename.Name]*ddl.Table, event.Position, error) {
 		return maps.Clone(s.tables), end, nil
 	}
 	v, err := h.Open(start, ViewOptions{Source: s, Server: srv, Nameless: true, Supplier: Supplier{UUID: end.ServerUUID, Host: "host", ID: s.id}}, Opening{
@@ -144,7 +145,7 @@ func (s *node) open(h *History, from int) *Builder {
 		},
 		Here:    func() event.Position { return s.here },
 		Holds:   func(p event.Position) (bool, error) { return end.Reached(&p), nil },
-		Begin:   func() (map[ddl.Name]*ddl.Table, event.Position, error) { return current(nil) },
+		Begin:   func() (map[tablename.Name]*ddl.Table, event.Position, error) { return current(nil) },
 		Current: current, Scan: s.scan,
 	})
 	if err != nil {
@@ -215,7 +216,7 @@ func TestRollingSchemaChange(t *testing.T) {
 // I16, I17: a rename that no binlog shows is followed by column rules, and is drift.
 func TestUnloggedRenameOnANewServer(t *testing.T) {
 	eachPair(t, func(t *testing.T, a, b *node, k *box) {
-		name := ddl.Name{Schema: "shop", Table: "t"}
+		name := tablename.Name{Schema: "shop", Table: "t"}
 		a.write(b, row, row)
 		a.read(k, 2)
 		b.unlogged("ALTER TABLE t RENAME COLUMN n TO m")
@@ -246,7 +247,7 @@ func TestUnloggedRenameKeepsEarlierSteps(t *testing.T) {
 	b.unlogged("ALTER TABLE u RENAME COLUMN n TO m")
 	b.read(k, 3)
 	c.tables, c.log = b.tables, b.log
-	aliases := c.open(reload(t, k), 2).opt.View.Lineage(ddl.Name{Schema: "shop", Table: "t"}).Aliases("n")
+	aliases := c.open(reload(t, k), 2).opt.View.Lineage(tablename.Name{Schema: "shop", Table: "t"}).Aliases("n")
 	if !slices.Contains(aliases, event.Alias{Schema: "shop", Table: "u", Column: "m"}) {
 		t.Errorf("the aliases are %v", aliases)
 	}

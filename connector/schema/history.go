@@ -1,12 +1,12 @@
 package schema
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // History records a destination's table definitions at each binlog position. It
@@ -112,7 +112,7 @@ func comparable(a, b *event.Position) bool {
 
 // begin starts a history from an information_schema baseline, for a reader at
 // pos.
-func (h *History) begin(srv ddl.Server, pos, at event.Position, base map[ddl.Name]*ddl.Table) {
+func (h *History) begin(srv ddl.Server, pos, at event.Position, base map[tablename.Name]*ddl.Table) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.defs.known {
@@ -127,11 +127,11 @@ func (h *History) begin(srv ddl.Server, pos, at event.Position, base map[ddl.Nam
 
 // Forget discards a table's definition so that it is looked up again. The zero
 // Name selects all tables. Lineage is kept.
-func (h *History) Forget(n ddl.Name) bool {
+func (h *History) Forget(n tablename.Name) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.saver.changed()
-	if n == (ddl.Name{}) {
+	if n == (tablename.Name{}) {
 		if h.lineage.savedRules() != nil { // the next server may be another one
 			h.servers.roster = newRoster(h.lastTables())
 		}
@@ -145,8 +145,4 @@ func (h *History) Forget(n ddl.Name) bool {
 	there := h.defs.forget(n) || len(h.skips[n]) > 0
 	h.skips.end(n, &h.defs.read)
 	return there
-}
-
-func compareNames(a, b ddl.Name) int {
-	return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Table, b.Table))
 }

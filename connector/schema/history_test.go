@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // box is a Store in memory.
@@ -41,7 +42,7 @@ func integer(names ...string) *ddl.Table {
 }
 
 func columnsOf(v *View, table string) string {
-	s, t := v.def(ddl.Name{Schema: "shop", Table: table})
+	s, t := v.def(tablename.Name{Schema: "shop", Table: table})
 	switch s {
 	case ddl.Absent:
 		return "gone"
@@ -58,7 +59,7 @@ func columnsOf(v *View, table string) string {
 // begun returns a history whose definitions were read at an offset, for a reader at another.
 func begun(k Store, pos, at uint64) *History {
 	h := NewHistory(k)
-	h.begin(srv, positionAt(pos), positionAt(at), map[ddl.Name]*ddl.Table{
+	h.begin(srv, positionAt(pos), positionAt(at), map[tablename.Name]*ddl.Table{
 		{Schema: "shop"}: {Charset: "utf8mb4"}, shopT: integer("a", "b"), {Schema: "shop", Table: "u"}: integer("x"),
 	})
 	return h
@@ -178,7 +179,7 @@ func TestHistoryBeforeBase(t *testing.T) {
 		"not understood, of other": {[]*binlog.Statement{said(200, "FROBNICATE u")}, 0, "a b"},
 	} {
 		h := begun(nil, 100, 1000)
-		src := &present{at: positionAt(100), now: positionAt(1000), tables: map[ddl.Name]*ddl.Table{shopT: integer("a", "b")}, log: c.between}
+		src := &present{at: positionAt(100), now: positionAt(1000), tables: map[tablename.Name]*ddl.Table{shopT: integer("a", "b")}, log: c.between}
 		b := New(Options{Charsets: charsets, View: h.View(positionAt(100), ViewOptions{Source: src, Server: srv}), Version: "8.0.36"})
 		for _, st := range c.between[:c.passed] {
 			if err := b.Changed(st); err != nil {
@@ -216,7 +217,7 @@ func TestHistoryAhead(t *testing.T) {
 		false: "?,?,?,0 ?,?,?,0 ?,?,?,0 ?,?,?,0 ?,?,?,0 gone,?,?,0 gone,?,?,0 ",
 	} {
 		h := NewHistory(nil)
-		base := map[ddl.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}, shopT: integer("a", "b"), {Schema: "shop", Table: "u"}: integer("x", "y")}
+		base := map[tablename.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}, shopT: integer("a", "b"), {Schema: "shop", Table: "u"}: integer("x", "y")}
 		h.begin(srv, positionAt(100), positionAt(900), base)
 		src := &present{at: positionAt(100), log: log}
 		v := h.View(positionAt(100), ViewOptions{Source: src, Server: srv, Nameless: nameless, Scope: func(s string) bool { return s == "shop" }})
@@ -256,9 +257,9 @@ func TestHistoryOpens(t *testing.T) {
 			return nil
 		},
 		Here: func() event.Position { return from },
-		Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) {
+		Begin: func() (map[tablename.Name]*ddl.Table, event.Position, error) {
 			rebuilds++
-			return map[ddl.Name]*ddl.Table{shopT: integer(fmt.Sprint("c", rebuilds))}, positionAt(100), nil
+			return map[tablename.Name]*ddl.Table{shopT: integer(fmt.Sprint("c", rebuilds))}, positionAt(100), nil
 		},
 	}
 	h := NewHistory(nil)
@@ -321,9 +322,9 @@ func TestHistoryScopes(t *testing.T) {
 	// What is looked up holds from where it was looked up, for names only if that was proven.
 	m := tableMap(t, "\x03\x03", "", "\x03")
 	named := tableMap(t, "\x03\x03", "", "\x03", "\x01", "\x00", "\x04", names("p", "q"))
-	src := &present{at: positionAt(400), now: positionAt(400), tables: map[ddl.Name]*ddl.Table{shopT: integer("p", "q")}}
+	src := &present{at: positionAt(400), now: positionAt(400), tables: map[tablename.Name]*ddl.Table{shopT: integer("p", "q")}}
 	h = NewHistory(nil)
-	h.begin(srv, positionAt(100), positionAt(100), map[ddl.Name]*ddl.Table{})
+	h.begin(srv, positionAt(100), positionAt(100), map[tablename.Name]*ddl.Table{})
 	read := func(at uint64, m *binlog.TableMap) string {
 		src.at = positionAt(at)
 		table, err := New(Options{Charsets: charsets, View: h.View(positionAt(at), ViewOptions{Source: src, Server: srv})}).Table(m)
@@ -378,7 +379,7 @@ func TestHistoryWidened(t *testing.T) {
 			}
 		}
 		got := "?"
-		switch s, d := v.def(ddl.Name{Schema: "other", Table: "u"}); s {
+		switch s, d := v.def(tablename.Name{Schema: "other", Table: "u"}); s {
 		case ddl.Absent:
 			got = "gone"
 		case ddl.Known:
@@ -397,7 +398,7 @@ func TestHistoryWidened(t *testing.T) {
 // I9: a history of one reader, which is saved nowhere, keeps the newest version of each table.
 func TestHistoryPassed(t *testing.T) {
 	h := NewHistory(nil)
-	v, err := h.Open(positionAt(100), ViewOptions{Source: &present{}, Server: srv}, Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, positionAt(100), nil }})
+	v, err := h.Open(positionAt(100), ViewOptions{Source: &present{}, Server: srv}, Opening{Begin: func() (map[tablename.Name]*ddl.Table, event.Position, error) { return nil, positionAt(100), nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -426,7 +427,7 @@ func TestHistoryForget(t *testing.T) {
 	h := begun(nil, 100, 100)
 	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	_ = v.Changed(said(200, "ALTER TABLE t ADD c INT"))
-	if h.Forget(ddl.Name{Schema: "shop", Table: "nope"}) || !h.Forget(shopT) {
+	if h.Forget(tablename.Name{Schema: "shop", Table: "nope"}) || !h.Forget(shopT) {
 		t.Error("forgotten is what was not there, or not what was")
 	}
 	if got := columnsOf(v, "t"); got != "?" {
@@ -435,7 +436,7 @@ func TestHistoryForget(t *testing.T) {
 	if list, _, _ := h.Tables(); len(list) != 2 || list[0].State != ddl.Unknown || list[1].Columns != 1 {
 		t.Errorf("%+v", list)
 	}
-	h.Forget(ddl.Name{})
+	h.Forget(tablename.Name{})
 	if list, _, _ := h.Tables(); len(list) != 0 {
 		t.Errorf("%+v", list)
 	}
@@ -527,8 +528,8 @@ func TestHistoryWithoutRowEnd(t *testing.T) {
 	}
 	k := &box{}
 	h := begun(k, 100, 100)
-	h.defs.base[ddl.Name{Schema: "shop", Table: "own"}] = versioned(false, "id", "s", "e")
-	h.defs.base[ddl.Name{Schema: "shop", Table: "times"}] = versioned(true, "id", "row_start", "row_end")
+	h.defs.base[tablename.Name{Schema: "shop", Table: "own"}] = versioned(false, "id", "s", "e")
+	h.defs.base[tablename.Name{Schema: "shop", Table: "times"}] = versioned(true, "id", "row_start", "row_end")
 	h.saver.changed()
 	if err := h.Save(t.Context(), event.Position{}); err != nil {
 		t.Fatal(err)
@@ -538,10 +539,10 @@ func TestHistoryWithoutRowEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
-	if state, _ := v.def(ddl.Name{Schema: "shop", Table: "own"}); state == ddl.Known {
+	if state, _ := v.def(tablename.Name{Schema: "shop", Table: "own"}); state == ddl.Known {
 		t.Error("a table with columns of its own is still known")
 	}
-	if state, d := v.def(ddl.Name{Schema: "shop", Table: "times"}); state != ddl.Known || !d.Columns[2].RowEnd {
+	if state, d := v.def(tablename.Name{Schema: "shop", Table: "times"}); state != ddl.Known || !d.Columns[2].RowEnd {
 		t.Errorf("%v %+v", state, d)
 	}
 }
@@ -587,7 +588,7 @@ func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
 			if err := v.Changed(said(at, sql)); err != nil {
 				t.Fatal(err)
 			}
-			if s, _ := v.def(ddl.Name{Schema: "other", Table: "unrelated"}); s != ddl.Unknown {
+			if s, _ := v.def(tablename.Name{Schema: "other", Table: "unrelated"}); s != ddl.Unknown {
 				t.Fatal("an unrelated table is followed")
 			}
 			if restart || i == len(script)-1 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Kinds of steps. They are stored.
@@ -25,8 +26,8 @@ const (
 // marks of origins.go change.
 type step struct {
 	Kind    string                `json:"kind"`
-	From    ddl.Name              `json:"from,omitzero"`
-	To      ddl.Name              `json:"to"`
+	From    tablename.Name        `json:"from,omitzero"`
+	To      tablename.Name        `json:"to"`
 	Renamed []event.RenamedColumn `json:"renamed,omitempty"`
 	Added   []string              `json:"added,omitempty"`
 	Columns []string              `json:"columns,omitempty"` // all that From or the dropped table has, if known and To may have others
@@ -67,8 +68,8 @@ func (s *step) equals(o *step) bool {
 type lineage struct {
 	mu     sync.Mutex
 	steps  []*step
-	byName map[ddl.Name][]*step // those to a name, and the renames from it
-	last   map[string]*step     // of each statement, by placeOf
+	byName map[tablename.Name][]*step // those to a name, and the renames from it
+	last   map[string]*step           // of each statement, by placeOf
 
 	text    []byte // the JSON of steps[:encoded]
 	encoded int
@@ -82,12 +83,12 @@ type lineage struct {
 	exclusions ruledTables
 	revision   int // rises if any table's rules may have changed without a statement
 	shown      shownGenerated
-	suspects   map[ddl.Name][]string // see suspects.go
+	suspects   map[tablename.Name][]string // see suspects.go
 }
 
 // set replaces all steps. l.mu is held.
 func (l *lineage) set(steps []*step) {
-	l.steps, l.byName, l.last = nil, map[ddl.Name][]*step{}, map[string]*step{}
+	l.steps, l.byName, l.last = nil, map[tablename.Name][]*step{}, map[string]*step{}
 	l.forgetText()
 	for _, s := range steps {
 		l.append(s)
@@ -217,7 +218,7 @@ func (s *step) marks() [4]bool { return [4]bool{s.Likely, s.Existing, s.Replaces
 // copiesToVacantName reports whether a statement creates a copy under a name that is new, or whose
 // table was renamed away. Migrations use one such name for the copies of many tables, and
 // the rules of each would otherwise spread to all the others. A guess ends no rule. l.mu is held.
-func (l *lineage) copiesToVacantName(n ddl.Name, statement []*step, after *step) bool {
+func (l *lineage) copiesToVacantName(n tablename.Name, statement []*step, after *step) bool {
 	last := l.lastOf(n, after)
 	vacant := last == nil || last.To != n
 	return vacant && slices.ContainsFunc(statement, func(s *step) bool { return s.Kind == stepCopy && !s.Guessed })
@@ -265,7 +266,7 @@ func (l *lineage) clear() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.set(nil)
-	l.shown = shownGenerated{tables: map[ddl.Name]ddl.Generated{}}
+	l.shown = shownGenerated{tables: map[tablename.Name]ddl.Generated{}}
 }
 
 func (l *lineage) len() int {
@@ -317,14 +318,14 @@ func (l *lineage) adopt(saved []step) (bool, error) {
 }
 
 // of returns the lineage of the table that has a name after a step, which may be nil.
-func (l *lineage) of(n ddl.Name, after *step) tableLineage {
+func (l *lineage) of(n tablename.Name, after *step) tableLineage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return tableLineage{l, n, l.lastOf(n, after)}
 }
 
 // lastOf returns the last step of a name up to another step, or nil. l.mu is held.
-func (l *lineage) lastOf(n ddl.Name, after *step) *step {
+func (l *lineage) lastOf(n tablename.Name, after *step) *step {
 	list := l.byName[n]
 	i, _ := slices.BinarySearchFunc(list, indexOf(after)+1, func(s *step, index int) int { return cmp.Compare(s.index, index) })
 	if i == 0 {
@@ -335,7 +336,7 @@ func (l *lineage) lastOf(n ddl.Name, after *step) *step {
 
 // Lineage returns the lineage of a table as of the newest known statement. The
 // history must be loaded.
-func (h *History) Lineage(n ddl.Name) event.Lineage {
+func (h *History) Lineage(n tablename.Name) event.Lineage {
 	l := &h.lineage
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -353,7 +354,7 @@ func WithoutDefinitions(data []byte) []byte {
 	if h.decode(data) != nil {
 		return nil
 	}
-	h.Forget(ddl.Name{})
+	h.Forget(tablename.Name{})
 	if len(h.lineage.steps)+len(h.lineage.suspects) == 0 && h.servers.roster == nil {
 		return nil
 	}

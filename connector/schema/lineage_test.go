@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func aliasesOf(l event.Lineage, column string) (names string) {
@@ -37,11 +37,11 @@ func TestLineageOutlivesDefinitions(t *testing.T) {
 	if err := large.Save(t.Context(), positionAt(900)); err != nil {
 		t.Fatal(err)
 	}
-	h.Forget(ddl.Name{})
+	h.Forget(tablename.Name{})
 	for name, h := range map[string]*History{
 		"compacted": reload(t, k), "forgotten": h, "reduced": reload(t, &box{data: WithoutDefinitions(k.data)}), "imported": imported, "detached": reload(t, detached),
 	} {
-		if got := aliasesOf(h.Lineage(ddl.Name{Schema: "shop", Table: "w"}), "z"); got != "w.a t.a " {
+		if got := aliasesOf(h.Lineage(tablename.Name{Schema: "shop", Table: "w"}), "z"); got != "w.a t.a " {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}

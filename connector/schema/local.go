@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxLocalStatements bounds the statements whose lineage a LocalDDL holds (I9).
@@ -17,14 +18,14 @@ const maxLocalStatements = 1 << 16
 type LocalDDL struct {
 	opt     ViewOptions
 	tables  alteredTables
-	steps   [][]*step         // of each statement
-	moved   map[ddl.Name]bool // the tables that these create, rename or copy, or whose columns they rename
+	steps   [][]*step               // of each statement
+	moved   map[tablename.Name]bool // the tables that these create, rename or copy, or whose columns they rename
 	unclear bool
 }
 
 // LocalDDL begins a review. Of the options, it uses Server, Scope and Charsets. The history must be loaded.
 func (h *History) LocalDDL(o ViewOptions) *LocalDDL {
-	return &LocalDDL{opt: o, tables: alteredTables{h, map[ddl.Name]*ddl.Table{}}, moved: map[ddl.Name]bool{}}
+	return &LocalDDL{opt: o, tables: alteredTables{h, map[tablename.Name]*ddl.Table{}}, moved: map[tablename.Name]bool{}}
 }
 
 // Add takes the server's next statement, which is local unless it was read on the former server.
@@ -40,7 +41,7 @@ func (l *LocalDDL) Add(logged *binlog.Statement, local bool) (harmless bool) {
 			l.unclear = l.unclear || l.moved[s.From] || l.moved[s.To]
 		case !l.unclear:
 			l.moved[s.To] = true
-			l.moved[s.From] = s.From != ddl.Name{}
+			l.moved[s.From] = s.From != tablename.Name{}
 		}
 	}
 	if !local {
@@ -68,7 +69,7 @@ func (l *LocalDDL) keepsRows(st *ddl.Statement, c event.Change) bool {
 	case c.Impact == event.ImpactUnknown, changesForeignKeys.MatchString(st.Text):
 		return false
 	}
-	name := ddl.Name{Schema: c.Schema, Table: c.Name}
+	name := c.Target()
 	before := definition(l.tables.get(name))
 	for _, change := range ddl.Apply(st, l.opt.Server, l.tables) {
 		l.tables.altered[change.Name] = change.Table
@@ -96,11 +97,11 @@ func (l *LocalDDL) RecordLineage(before event.Position) {
 // alteredTables implements ddl.Tables for the newest definitions of a history, after local statements.
 type alteredTables struct {
 	h       *History
-	altered map[ddl.Name]*ddl.Table
+	altered map[tablename.Name]*ddl.Table
 }
 
 // get returns nil for an unknown table.
-func (a alteredTables) get(n ddl.Name) *ddl.Table {
+func (a alteredTables) get(n tablename.Name) *ddl.Table {
 	if t, ok := a.altered[n]; ok {
 		return t
 	}
@@ -115,11 +116,11 @@ func (a alteredTables) get(n ddl.Name) *ddl.Table {
 	return nil
 }
 
-func (a alteredTables) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
+func (a alteredTables) Lookup(n tablename.Name) (ddl.State, *ddl.Table) {
 	if t := a.get(n); t != nil {
 		return ddl.Known, t
 	}
 	return ddl.Unknown, nil
 }
 
-func (alteredTables) Names(string) []ddl.Name { return nil }
+func (alteredTables) Names(string) []tablename.Name { return nil }

@@ -8,22 +8,23 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // upcoming is a DDL statement that the reader has not reached yet.
 type upcoming struct {
 	at        version // only its position and digest are set
 	statement *ddl.Statement
-	names     []ddl.Name
+	names     []tablename.Name
 	wildcard  bool // it may change tables that it does not name, like DROP DATABASE
 	selected  bool // see binlog.Statement
 }
 
 // Lookup implements ddl.Tables.
-func (*upcoming) Lookup(ddl.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
+func (*upcoming) Lookup(tablename.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
 
 // Names implements ddl.Tables. Only a wildcard statement asks for names.
-func (u *upcoming) Names(string) []ddl.Name {
+func (u *upcoming) Names(string) []tablename.Name {
 	u.wildcard = true
 	return nil
 }
@@ -112,7 +113,7 @@ func (v *View) lookAhead(here event.Position) error {
 	to := v.h.defs.at
 	v.h.mu.Unlock()
 	v.log.Info("scanning the binlog ahead for DDL", "from_file", here.File, "from", here.Offset, "file", to.File, "offset", to.Offset)
-	ahead := map[ddl.Name]int{}
+	ahead := map[tablename.Name]int{}
 	err := v.scanAhead(here, to, func(u *upcoming) {
 		v.h.mu.Lock()
 		defer v.h.mu.Unlock()

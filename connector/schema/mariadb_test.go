@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // I3: MariaDB's binlog describes a VIRTUAL column incompletely; a VECTOR looks like a VARBINARY.
@@ -151,7 +152,7 @@ func TestSystemVersioning(t *testing.T) {
 	if _, err = b.Table(m); err == nil || errors.As(err, &stop) {
 		t.Errorf("without the server: %v", err)
 	}
-	b = New(Options{Version: "9.7.4", Charsets: charsets, View: knowing(&present{tables: map[ddl.Name]*ddl.Table{}, err: ErrNoTable}, false, nil)})
+	b = New(Options{Version: "9.7.4", Charsets: charsets, View: knowing(&present{tables: map[tablename.Name]*ddl.Table{}, err: ErrNoTable}, false, nil)})
 	if table, err := b.Table(m); err != nil || table.RowEnd != 0 {
 		t.Errorf("on MySQL: %v, %v", table, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // systemCharset is that of the tables in information_schema.
@@ -16,7 +17,7 @@ const systemCharset = "utf8mb3"
 
 // name completes a TABLE_MAP without column names from the definition that is
 // valid at the reader's position.
-func (b *Builder) name(table *event.Table, cols *binlog.Columns, n ddl.Name, joined bool, hides hiding) error {
+func (b *Builder) name(table *event.Table, cols *binlog.Columns, n tablename.Name, joined bool, hides hiding) error {
 	if b.opt.From == FromLog || b.opt.View == nil {
 		return stop(errcode.SchemaNoColumnNames, "the binlog has no column names",
 			FullMetadata(b.opt.MariaDB, b.opt.Version)+"; rows logged without names need schema: history", nil)

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // ErrNoGap is returned by Opening.Gap when the statements cannot be read any more.
@@ -29,10 +30,10 @@ type Opening struct {
 
 	// Begin returns all definitions and a position up to which they are valid. It
 	// returns none if tables are to be looked up on demand.
-	Begin func() (map[ddl.Name]*ddl.Table, event.Position, error)
+	Begin func() (map[tablename.Name]*ddl.Table, event.Position, error)
 
 	// Names lists the tables in scope. It serves column rules if Begin returns none, and may be nil.
-	Names func() ([]ddl.Name, error)
+	Names func() ([]tablename.Name, error)
 
 	// Databases lists all databases, LIKE patterns for the names that the account
 	// can see, and the end of the binlog after the listing. It may be nil.
@@ -40,7 +41,7 @@ type Opening struct {
 
 	// Current is like Begin, for the databases that follows selects. It and Scan
 	// are called only after ViewOptions.Supplier has changed.
-	Current func(follows func(schema string) bool) (map[ddl.Name]*ddl.Table, event.Position, error)
+	Current func(follows func(schema string) bool) (map[tablename.Name]*ddl.Table, event.Position, error)
 
 	// Scan is like Gap for any two positions. It returns the last transaction end.
 	// If rows is set, it gets each change to captured rows: the ID of the server
@@ -97,7 +98,7 @@ type opener struct {
 	o     ViewOptions
 	op    Opening
 
-	appeared []ddl.Name // see View
+	appeared []tablename.Name // see View
 }
 
 // resume continues the history up to start. It returns false if that is impossible.

@@ -3,10 +3,10 @@ package schema
 import (
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Exclusions and filters decide about whole rows, so a wrong guess would cost an ordinary table
@@ -19,30 +19,30 @@ import (
 //	RENAME TABLE orders TO old, tmp_orders TO orders     orders has none, because the former had none
 
 // Origin implements event.Lineage. For a name that is vacant, it describes the last table.
-func (t tableLineage) Origin(search event.OriginSearch) (event.Name, bool) {
+func (t tableLineage) Origin(search event.OriginSearch) (tablename.Name, bool) {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	if t.last == nil {
-		return event.Name{}, false
+		return tablename.Name{}, false
 	}
 	found := t.l.walk(search).of(t.name, indexOf(t.last)+1)
-	return event.Name{Schema: found.Schema, Name: found.Table}, found != ddl.Name{}
+	return found, found != tablename.Name{}
 }
 
 // originWalk is one search. Its methods return the zero Name if they find nothing. l.mu is held.
 type originWalk struct {
 	l         *lineage
 	search    event.OriginSearch
-	fruitless map[*step]bool    // each swap doubles the paths to earlier steps
-	names     map[ddl.Name]bool // that the search has passed
+	fruitless map[*step]bool          // each swap doubles the paths to earlier steps
+	names     map[tablename.Name]bool // that the search has passed
 }
 
 func (l *lineage) walk(search event.OriginSearch) *originWalk {
-	return &originWalk{l: l, search: search, fruitless: map[*step]bool{}, names: map[ddl.Name]bool{}}
+	return &originWalk{l: l, search: search, fruitless: map[*step]bool{}, names: map[tablename.Name]bool{}}
 }
 
 // of searches the origins of the last table that had a name before an index.
-func (w *originWalk) of(n ddl.Name, before int) ddl.Name {
+func (w *originWalk) of(n tablename.Name, before int) tablename.Name {
 	w.names[n] = true
 	b := w.l.beginningOf(n, before)
 	if len(b.sources) == 0 && b.restored {
@@ -53,30 +53,30 @@ func (w *originWalk) of(n ddl.Name, before int) ddl.Name {
 			continue
 		}
 		found := w.through(s)
-		takesOver := found != ddl.Name{} && !w.search.PastTakeovers && w.l.takesOver(s, b.index)
-		if takesOver && w.of(n, b.index) == (ddl.Name{}) {
-			found = ddl.Name{}
+		takesOver := found != tablename.Name{} && !w.search.PastTakeovers && w.l.takesOver(s, b.index)
+		if takesOver && w.of(n, b.index) == (tablename.Name{}) {
+			found = tablename.Name{}
 		}
-		if found != (ddl.Name{}) {
+		if found != (tablename.Name{}) {
 			return found
 		}
 		w.fruitless[s] = true
 	}
-	return ddl.Name{}
+	return tablename.Name{}
 }
 
 // through searches the table that a step copies or renames, and then its origins.
-func (w *originWalk) through(s *step) ddl.Name {
-	from := event.Name{Schema: s.From.Schema, Name: s.From.Table}
+func (w *originWalk) through(s *step) tablename.Name {
+	from := s.From
 	tookItsPlace := w.names[s.From] // as in a migration, so the copy is the same table
 	hidesNothing := s.Empty && w.search.SkipsEmpty
 	switch {
 	case w.search.OnlyRenames && s.OwnDeletes && !tookItsPlace:
-		return ddl.Name{}
+		return tablename.Name{}
 	case w.search.Wanted(from) && !hidesNothing:
 		return s.From
 	case w.search.EndsAt != nil && w.search.EndsAt(from):
-		return ddl.Name{}
+		return tablename.Name{}
 	}
 	return w.of(s.From, s.index)
 }
@@ -89,7 +89,7 @@ type beginning struct {
 }
 
 // beginningOf describes the last table that had a name before an index. l.mu is held.
-func (l *lineage) beginningOf(n ddl.Name, before int) beginning {
+func (l *lineage) beginningOf(n tablename.Name, before int) beginning {
 	b := beginning{index: -1}
 	for _, s := range slices.Backward(l.byName[n]) {
 		if s.index >= before {
@@ -155,7 +155,7 @@ func (l *lineage) markRepeats(passed func(*step) bool) {
 // haveSameRules reports whether two steps bring the same exclusions and filters, and at least one. l.mu is held.
 func (l *lineage) haveSameRules(a, b *step) (same bool) {
 	for _, rule := range l.rowRuled {
-		brings := func(s *step) bool { return l.walk(searchFor(rule)).through(s) != ddl.Name{} }
+		brings := func(s *step) bool { return l.walk(searchFor(rule)).through(s) != tablename.Name{} }
 		if brings(a) != brings(b) {
 			return false
 		}
@@ -165,7 +165,7 @@ func (l *lineage) haveSameRules(a, b *step) (same bool) {
 }
 
 func searchFor(rule *tablefilter.Filter) event.OriginSearch {
-	return event.OriginSearch{Wanted: func(n event.Name) bool { return rule.Match(n.Schema, n.Name) }}
+	return event.OriginSearch{Wanted: func(n tablename.Name) bool { return rule.MatchName(n) }}
 }
 
 // stemsFromFormer reports whether the source of a step was made from the table that had the step's
@@ -184,7 +184,7 @@ func (l *lineage) stemsFromFormer(s *step, before int) bool {
 
 // Copies returns the tables that were copied or renamed from others, and are not known to be
 // gone, and those of [History.Suspect]. The history must be loaded.
-func (h *History) Copies() (names []ddl.Name) {
+func (h *History) Copies() (names []tablename.Name) {
 	l := &h.lineage
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -194,13 +194,13 @@ func (h *History) Copies() (names []ddl.Name) {
 		}
 	}
 	names = l.withSuspects(names)
-	slices.SortFunc(names, compareNames)
+	slices.SortFunc(names, tablename.Compare)
 	return names
 }
 
 // Latest returns what the newest known statement has left of a table: whether it is gone, and the
 // names of its columns if they are known. The history must be loaded.
-func (h *History) Latest(n ddl.Name) (columns []string, gone bool) {
+func (h *History) Latest(n tablename.Name) (columns []string, gone bool) {
 	gone = h.Lineage(n).(tableLineage).last.vacates(n)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -213,7 +213,7 @@ func (h *History) Latest(n ddl.Name) (columns []string, gone bool) {
 
 // Dropped reports whether the newest known statement about a name has dropped its table, as
 // opposed to renaming it. The history must be loaded.
-func (h *History) Dropped(n ddl.Name) bool {
+func (h *History) Dropped(n tablename.Name) bool {
 	last := h.Lineage(n).(tableLineage).last
 	return last != nil && last.Kind == stepDrop
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Logged describes the contents of a server's TABLE_MAP events that a
@@ -29,7 +30,7 @@ type Logged struct {
 // A definition does not determine two properties, which callers do not use:
 // collation IDs other than "binary", and whether a temporal column has the
 // pre-5.6 format. Present assumes the current format.
-func Present(n ddl.Name, def *ddl.Table, o Options, log Logged) (*event.Table, error) {
+func Present(n tablename.Name, def *ddl.Table, o Options, log Logged) (*event.Table, error) {
 	o.View = nil
 	b := New(o)
 	b.wrote = ddl.ParseVersion(o.Version)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Jobs copy, swap and recreate tables every day, so the lineage must forget steps (I9: memory is
@@ -46,7 +46,7 @@ var maxRememberedDrops = 10_000
 
 // prune removes obsolete steps. Every cursor has passed the position before. unprotected is as
 // for knownRules.
-func (l *lineage) prune(before *event.Position, gone func(ddl.Name) bool, unprotected bool) {
+func (l *lineage) prune(before *event.Position, gone func(tablename.Name) bool, unprotected bool) {
 	ruled := l.knownRules(unprotected)
 	if ruled != nil { // nil means that any table may have a rule
 		ruled = append(slices.Clip(ruled), l.rowRules()...)
@@ -65,7 +65,7 @@ func (l *lineage) prune(before *event.Position, gone func(ddl.Name) bool, unprot
 
 // isDroppedBackup reports whether a guessed copy was dropped. It needs no definitions, because
 // guesses also concern the scratch tables of databases that are not followed. l.mu is held.
-func (l *lineage) isDroppedBackup(n ddl.Name) bool {
+func (l *lineage) isDroppedBackup(n tablename.Name) bool {
 	list := l.byName[n]
 	return slices.ContainsFunc(list, func(s *step) bool { return s.Guessed }) && list[len(list)-1].Kind == stepDrop
 }
@@ -100,15 +100,15 @@ type laterUse struct {
 }
 
 // pruneUnused removes the steps that lead to no needed table, and the superseded renames. l.mu is held.
-func (l *lineage) pruneUnused(passed func(*step) bool, gone func(ddl.Name) bool, ruled ruledTables) {
+func (l *lineage) pruneUnused(passed func(*step) bool, gone func(tablename.Name) bool, ruled ruledTables) {
 	heirs := ruled.heirs(l.steps)
 	generating := l.generating()
-	uses := map[ddl.Name]*laterUse{}
+	uses := map[tablename.Name]*laterUse{}
 	rememberedDrops := map[string]bool{} // by the position of their statements
 
 	// meet starts the laterUse of a name at its last step. It reports whether s is that
 	// step, and the name is a gone heir that is remembered.
-	meet := func(n ddl.Name, s *step) (remembered bool) {
+	meet := func(n tablename.Name, s *step) (remembered bool) {
 		if uses[n] != nil {
 			return false
 		}
@@ -201,7 +201,7 @@ type tableInstance struct {
 // l.mu is held.
 func (l *lineage) pruneRepeated(passed func(*step) bool) {
 	// Find the instances that each step connects.
-	current := map[ddl.Name]*tableInstance{}
+	current := map[tablename.Name]*tableInstance{}
 	target := map[*step]*tableInstance{}
 	origin := map[*step]*tableInstance{}
 	for _, s := range l.steps {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // scripted reads statements into a history that compacts right behind it.
@@ -37,7 +37,7 @@ func (s *scripted) run(rounds int, script string) {
 
 // inherits reports whether a column has the alias t.a.
 func (s *scripted) inherits(table, column string) bool {
-	aliases := s.Lineage(ddl.Name{Schema: "shop", Table: table}).Aliases(column)
+	aliases := s.Lineage(tablename.Name{Schema: "shop", Table: table}).Aliases(column)
 	return slices.ContainsFunc(aliases, func(a event.Alias) bool { return a.Table == "t" && a.Column == "a" && !a.Added })
 }
 

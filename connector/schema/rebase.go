@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Without GTIDs, the positions of a history mean nothing on another server. Its
@@ -25,9 +26,9 @@ type inherited struct {
 }
 
 // inherit adds the newest inherited definition of a table.
-func (d *definitions) inherit(n ddl.Name, x *inherited) {
+func (d *definitions) inherit(n tablename.Name, x *inherited) {
 	if d.earlier == nil {
-		d.earlier = map[ddl.Name][]*inherited{}
+		d.earlier = map[tablename.Name][]*inherited{}
 	}
 	d.earlier[n] = append(d.earlier[n], x)
 	d.touch(n)
@@ -35,7 +36,7 @@ func (d *definitions) inherit(n ddl.Name, x *inherited) {
 
 // inheritedBefore returns a table's definition before a statement, or nil if it
 // is not known or the same statement ran on different definitions.
-func (d *definitions) inheritedBefore(n ddl.Name, digest string) (t *ddl.Table) {
+func (d *definitions) inheritedBefore(n tablename.Name, digest string) (t *ddl.Table) {
 	for _, x := range d.earlier[n] {
 		if x.Digest != digest {
 			continue
@@ -51,7 +52,7 @@ func (d *definitions) inheritedBefore(n ddl.Name, digest string) (t *ddl.Table) 
 // rebase makes the definitions at the reader's start the base of the history,
 // in the positions of the new server.
 func (x *handover) rebase() error {
-	upcoming := map[ddl.Name][]string{}
+	upcoming := map[tablename.Name][]string{}
 	v := x.looker(x.h, x.start)
 	_, err := x.op.Scan(x.start, x.end, func(st *binlog.Statement) error {
 		digest := digestOf(st)
@@ -82,7 +83,7 @@ func (x *handover) rebase() error {
 
 // fold moves a table's versions into base, up to those that the upcoming
 // statements will make again. It drops the others.
-func (d *definitions) fold(n ddl.Name, list []*version, upcoming []string) {
+func (d *definitions) fold(n tablename.Name, list []*version, upcoming []string) {
 	repeated, sure := firstRepeated(list, upcoming)
 	t := d.base[n] // nil: absent
 	if list[0].within(&d.at) {

@@ -6,6 +6,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // I6: a later MODIFY is undone only with evidence of the earlier column.
@@ -16,7 +17,7 @@ func TestDefinitionBeforeModify(t *testing.T) {
 	table := func(sql string) *ddl.Table {
 		return ddl.Apply(&ddl.Statement{Text: sql, Schema: "shop"}, srv, nameless{&View{h: NewHistory(nil)}})[0].Table
 	}
-	template := ddl.Name{Schema: "template", Table: "t"}
+	template := tablename.Name{Schema: "template", Table: "t"}
 	for name, c := range map[string]struct {
 		create   string
 		mode     uint64
@@ -35,7 +36,7 @@ func TestDefinitionBeforeModify(t *testing.T) {
 		create := said(200, c.create)
 		create.SQLMode = c.mode
 		src.now, src.log = positionAt(400), []*binlog.Statement{create, said(400, "ALTER TABLE t CHANGE s text VARCHAR(200) CHARSET utf8mb4")}
-		src.tables = map[ddl.Name]*ddl.Table{shopT: table("CREATE TABLE t (n INT UNSIGNED, text VARCHAR(200) CHARSET utf8mb4) CHARSET gbk")}
+		src.tables = map[tablename.Name]*ddl.Table{shopT: table("CREATE TABLE t (n INT UNSIGNED, text VARCHAR(200) CHARSET utf8mb4) CHARSET gbk")}
 		if c.template {
 			src.tables[template] = table("CREATE TABLE t (n INT UNSIGNED, s VARCHAR(10)) CHARSET gbk")
 		}

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Refreshed reports whether the table that was last renamed to n, as of the reader's position, stems
 // from the one that it has replaced: it was created LIKE that one, or the two take turns.
-func (v *View) Refreshed(n ddl.Name) bool {
+func (v *View) Refreshed(n tablename.Name) bool {
 	l := &v.lineage.lineage
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -30,7 +30,7 @@ func (v *View) Refreshed(n ddl.Name) bool {
 }
 
 // forkOf returns the step at which the source of s was copied or renamed from n, or nil. l.mu is held.
-func (l *lineage) forkOf(s *step, n ddl.Name) *step {
+func (l *lineage) forkOf(s *step, n tablename.Name) *step {
 	for _, earlier := range slices.Backward(l.byName[s.From]) {
 		switch {
 		case earlier.index >= s.index, earlier.Kind == stepColumns:

@@ -9,11 +9,12 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // resolve finds and records the definition of a table that the history does not
 // know at the reader's position. agree checks a candidate against the binlog.
-func (v *View) resolve(n ddl.Name, advice string, agree func(*ddl.Table) error, restorers ...restorer) (*ddl.Table, error) {
+func (v *View) resolve(n tablename.Name, advice string, agree func(*ddl.Table) error, restorers ...restorer) (*ddl.Table, error) {
 	here, err := v.src.Here()
 	if err != nil {
 		return nil, err
@@ -48,7 +49,7 @@ func (v *View) resolve(n ddl.Name, advice string, agree func(*ddl.Table) error, 
 
 // fromBase derives a definition from the history's base, for a reader that is
 // before it. It returns nil if that is not possible.
-func (v *View) fromBase(n ddl.Name, here event.Position, restorers []restorer) (*ddl.Table, error) {
+func (v *View) fromBase(n tablename.Name, here event.Position, restorers []restorer) (*ddl.Table, error) {
 	if !v.behind {
 		return nil, nil
 	}
@@ -78,7 +79,7 @@ const maxRenames = 10
 
 // fromSource derives a definition from information_schema by undoing the
 // statements that follow the reader's position.
-func (v *View) fromSource(n ddl.Name, here event.Position, advice string, restorers ...restorer) (*ddl.Table, error) {
+func (v *View) fromSource(n tablename.Name, here event.Position, advice string, restorers ...restorer) (*ddl.Table, error) {
 	current := n
 	for range maxRenames {
 		t, upto, missing := v.src.Describe(current)
@@ -113,8 +114,8 @@ func (v *View) fromSource(n ddl.Name, here event.Position, advice string, restor
 
 // tablePath describes what happens to a table after the reader's position.
 type tablePath struct {
-	name         ddl.Name // at the end
-	first        string   // digest of the first statement
+	name         tablename.Name // at the end
+	first        string         // digest of the first statement
 	undo         []func(*ddl.Table) *ddl.Table
 	last         string // position of the last statement that loses information, or else of the last one
 	lossy        bool   // there is such a statement
@@ -125,7 +126,7 @@ type tablePath struct {
 const maxUndo = 50_000
 
 // trace follows a table through the statements between two positions.
-func (v *View) trace(n ddl.Name, here, to event.Position) (*tablePath, error) {
+func (v *View) trace(n tablename.Name, here, to event.Position) (*tablePath, error) {
 	path := &tablePath{name: n}
 	err := v.scanAhead(here, to, func(u *upcoming) {
 		switch {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A needless column rule costs little, but a needless exclusion costs a table all its messages. So
@@ -29,21 +30,21 @@ func (s *originalSearch) likelySources(created ddl.Change) (steps []*step, err e
 	}
 	best, shared := s.bestMatches(created, tables)
 	for _, rule := range s.rowRuled {
-		hidden := slices.DeleteFunc(slices.Clone(best), func(n ddl.Name) bool { return !s.reaches(rule, n) })
+		hidden := slices.DeleteFunc(slices.Clone(best), func(n tablename.Name) bool { return !s.reaches(rule, n) })
 		ambiguous := shared == 1 && len(hidden) < len(best)
 		if len(hidden) == 0 || ambiguous {
 			continue
 		}
 		// A tenant's copy is most likely of that tenant's table.
-		distance := func(n ddl.Name) int {
+		distance := func(n tablename.Name) int {
 			if n.Schema == created.Name.Schema {
 				return 0
 			}
 			return 1
 		}
-		slices.SortStableFunc(hidden, func(a, b ddl.Name) int { return distance(a) - distance(b) })
+		slices.SortStableFunc(hidden, func(a, b tablename.Name) int { return distance(a) - distance(b) })
 		// The user may have released a copy, so the rule's own table is the safer origin.
-		from := hidden[max(0, slices.IndexFunc(hidden, func(n ddl.Name) bool { return rule.Match(n.Schema, n.Table) }))]
+		from := hidden[max(0, slices.IndexFunc(hidden, func(n tablename.Name) bool { return rule.MatchName(n) }))]
 		if !slices.ContainsFunc(steps, func(known *step) bool { return known.From == from }) {
 			steps = append(steps, &step{Kind: stepCopy, From: from, To: created.Name, Columns: allColumns(tables[from]), Guessed: true, Likely: true, ambiguous: len(hidden) > 1})
 		}
@@ -55,13 +56,13 @@ func (s *originalSearch) likelySources(created ddl.Change) (steps []*step, err e
 func (s *originalSearch) possibleSources(created ddl.Change) (tableSet, error) {
 	tables := s.v.namesakes(created.Name)
 	if !s.selected {
-		maps.DeleteFunc(tables, func(n ddl.Name, def *ddl.Table) bool {
+		maps.DeleteFunc(tables, func(n tablename.Name, def *ddl.Table) bool {
 			return resemble(ddl.Change{Name: n, Table: def}, created) != namedCopy
 		})
 		return tables, nil
 	}
 	x := s.index()
-	maps.DeleteFunc(tables, func(n ddl.Name, _ *ddl.Table) bool { return x.tables[n].class == nil })
+	maps.DeleteFunc(tables, func(n tablename.Name, _ *ddl.Table) bool { return x.tables[n].class == nil })
 	s.addUnlisted(tables, x.rowPatterns)
 	for _, c := range x.classes {
 		if c.rowRule && (!c.proven || overlapOf(c.def, created.Table).explainsSelect()) {
@@ -94,10 +95,10 @@ func (s *originalSearch) possibleSources(created ddl.Change) (tableSet, error) {
 }
 
 // namesakes returns the other names of a database that are within a table's, with their definitions if they are known.
-func (v *View) namesakes(of ddl.Name) tableSet {
+func (v *View) namesakes(of tablename.Name) tableSet {
 	tables := tableSet{}
 	for _, word := range wordsOf(of.Table) {
-		if n := (ddl.Name{Schema: of.Schema, Table: word}); n != of {
+		if n := (tablename.Name{Schema: of.Schema, Table: word}); n != of {
 			tables[n] = v.probable(n)
 		}
 	}
@@ -105,16 +106,16 @@ func (v *View) namesakes(of ddl.Name) tableSet {
 }
 
 // reaches reports whether a rule matches a table or one of its origins.
-func (s *originalSearch) reaches(rule *tablefilter.Filter, n ddl.Name) bool {
+func (s *originalSearch) reaches(rule *tablefilter.Filter, n tablename.Name) bool {
 	_, inherits := s.v.lineage.lineage.of(n, s.after).Origin(searchFor(rule))
-	return inherits || rule.Match(n.Schema, n.Table)
+	return inherits || rule.MatchName(n)
 }
 
 // bestMatches returns the likeliest originals of a new table, and how many columns they share with it.
-func (s *originalSearch) bestMatches(created ddl.Change, tables tableSet) (best []ddl.Name, shared int) {
+func (s *originalSearch) bestMatches(created ddl.Change, tables tableSet) (best []tablename.Name, shared int) {
 	namesakes := s.v.namesakes(created.Name)
 	var top overlap
-	for _, n := range slices.SortedFunc(maps.Keys(tables), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(tables), tablename.Compare) {
 		if allColumns(tables[n]) == nil { // only known columns count
 			continue
 		}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // ruledTables has the tables of each rule. It is nil if the rules are unknown, so that
@@ -82,7 +82,7 @@ func (l *lineage) knownRules(unprotected bool) ruledTables {
 
 // rulePattern is one pattern of a rule. If it matches no known table, it may stand for one that the account cannot see.
 type rulePattern struct {
-	name   ddl.Name // with the wildcards
+	name   tablename.Name // with the wildcards
 	filter *tablefilter.Filter
 	tables int // that it matches in a tableIndex
 }
@@ -91,28 +91,28 @@ func (r ruledTables) patterns() (all []*rulePattern) {
 	for _, rule := range r {
 		for _, f := range tablesOfRules(rule.Patterns()) {
 			schema, table, _ := strings.Cut(tablefilter.WithoutFlag(f.Patterns()[0]), ".")
-			all = append(all, &rulePattern{name: ddl.Name{Schema: schema, Table: table}, filter: f})
+			all = append(all, &rulePattern{name: tablename.Name{Schema: schema, Table: table}, filter: f})
 		}
 	}
 	return all
 }
 
 // adds reports whether a rule may match one name but not another. No rule matches the zero Name.
-func (r ruledTables) adds(from, to ddl.Name) bool {
+func (r ruledTables) adds(from, to tablename.Name) bool {
 	if from.Table == "" {
 		return false
 	}
 	return r == nil || slices.ContainsFunc(r, func(f *tablefilter.Filter) bool {
-		return f.Match(from.Schema, from.Table) && (to.Table == "" || !f.Match(to.Schema, to.Table))
+		return f.MatchName(from) && (to.Table == "" || !f.MatchName(to))
 	})
 }
 
 // heirs returns the names that may owe protection to the steps.
-func (r ruledTables) heirs(steps []*step) map[ddl.Name]bool {
-	heirs := map[ddl.Name]bool{}
+func (r ruledTables) heirs(steps []*step) map[tablename.Name]bool {
+	heirs := map[tablename.Name]bool{}
 	for _, s := range slices.Backward(steps) { // a rule may have the later name
 		switch {
-		case len(s.Renamed) > 0 && r.adds(s.To, ddl.Name{}):
+		case len(s.Renamed) > 0 && r.adds(s.To, tablename.Name{}):
 			heirs[s.To] = true
 		case s.Kind == stepRename && (heirs[s.To] || r.adds(s.To, s.From)):
 			heirs[s.From] = true

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Store stores a history alongside its destination's cursors.
@@ -48,8 +48,8 @@ type saver struct {
 	added     int   // versions, steps and decisions since the last compaction
 
 	// What a history that is too large may omit, according to the latest reader.
-	captured    func(ddl.Name) bool // nil: all tables
-	unprotected bool                // it has no column rules, exclusions or filters
+	captured    func(tablename.Name) bool // nil: all tables
+	unprotected bool                      // it has no column rules, exclusions or filters
 
 	retained atomic.Int64 // see History.Retain
 }

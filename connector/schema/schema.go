@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Sources of column names.
@@ -113,7 +114,7 @@ func (b *Builder) Outdated() (bool, error) {
 	return b.opt.View.cross()
 }
 
-func (b *Builder) origin(n ddl.Name) (o origin) {
+func (b *Builder) origin(n tablename.Name) (o origin) {
 	o.wrote = b.wrote
 	if b.opt.View != nil {
 		o.state, o.def = b.opt.View.def(n)
@@ -123,8 +124,8 @@ func (b *Builder) origin(n ddl.Name) (o origin) {
 }
 
 // tableName is the name of a TABLE_MAP's table as the history has it.
-func (b *Builder) tableName(t *binlog.TableMap) ddl.Name {
-	n := ddl.Name{Schema: text(t.Schema), Table: text(t.Table)}
+func (b *Builder) tableName(t *binlog.TableMap) tablename.Name {
+	n := tablename.Name{Schema: text(t.Schema), Table: text(t.Table)}
 	if b.opt.View != nil {
 		n = b.opt.View.srv.Fold(n)
 	}
@@ -214,7 +215,7 @@ func unsupported(what string, err error) error {
 // the command that skips their transaction.
 const excludeTable = "exclude the table"
 
-func (b *Builder) build(t *binlog.TableMap, n ddl.Name) (*event.Table, error) {
+func (b *Builder) build(t *binlog.TableMap, n tablename.Name) (*event.Table, error) {
 	cols, err := t.Columns()
 	if err != nil {
 		return nil, err

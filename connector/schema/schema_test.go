@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv/leak"
 )
 
@@ -43,7 +44,7 @@ var charsets = map[uint32]string{8: "latin1", 28: "gbk", 45: "utf8mb4", 63: "bin
 type present struct {
 	at     event.Position
 	now    event.Position // where the binlog ends
-	tables map[ddl.Name]*ddl.Table
+	tables map[tablename.Name]*ddl.Table
 	log    []*binlog.Statement // between at and now
 	err    error
 	asked  map[string]int
@@ -52,7 +53,7 @@ type present struct {
 
 func (p *present) Here() (event.Position, error) { return p.at, nil }
 
-func (p *present) Describe(n ddl.Name) (*ddl.Table, event.Position, error) {
+func (p *present) Describe(n tablename.Name) (*ddl.Table, event.Position, error) {
 	if p.asked == nil {
 		p.asked = map[string]int{}
 	}
@@ -77,7 +78,7 @@ func (p *present) Scan(from, to event.Position, visit func(*binlog.Statement)) e
 	return nil
 }
 
-var shopT = ddl.Name{Schema: "shop", Table: "t"}
+var shopT = tablename.Name{Schema: "shop", Table: "t"}
 
 // positionAt is a transaction end.
 func positionAt(offset uint64) event.Position {
@@ -92,7 +93,7 @@ func said(offset uint64, text string) *binlog.Statement {
 // knowing returns a view of a history that begins, at offset 100, with these columns of shop.t.
 func knowing(p *present, mariaDB bool, cols []ddl.Column) *View {
 	h := NewHistory(nil)
-	base := map[ddl.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}}
+	base := map[tablename.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}}
 	if cols != nil {
 		base[shopT] = &ddl.Table{Charset: "utf8mb4", Columns: cols}
 	}
@@ -222,7 +223,7 @@ func TestEnrichment(t *testing.T) {
 		{Name: "u", DataType: "uuid", SQLType: "uuid", Nullable: true},
 		{Name: "i", DataType: "inet4", SQLType: "inet4", Nullable: true},
 	}
-	src := &present{tables: map[ddl.Name]*ddl.Table{shopT: {Columns: cols[1:2]}}}
+	src := &present{tables: map[tablename.Name]*ddl.Table{shopT: {Columns: cols[1:2]}}}
 	b := New(Options{MariaDB: true, Charsets: charsets, View: knowing(src, true, cols)})
 	table, err := b.Table(m)
 	if err != nil {
@@ -321,7 +322,7 @@ func TestOuterJoinsBeforeBase(t *testing.T) {
 	for at, want := range map[uint64]string{50: "id int not null, n int key [0]", 100: "id int not null, n int not null key [0]"} {
 		h := NewHistory(nil)
 		server := ddl.Server{MariaDB: true, Version: 101106}
-		h.begin(server, positionAt(at), positionAt(100), map[ddl.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: {Columns: cols}})
+		h.begin(server, positionAt(at), positionAt(100), map[tablename.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: {Columns: cols}})
 		v := h.View(positionAt(at), ViewOptions{Source: &present{at: positionAt(at), now: positionAt(100)}, Server: server})
 		table, err := New(Options{MariaDB: true, Version: "10.11.6-MariaDB", Charsets: charsets, View: v}).Table(m)
 		if err != nil || describe(table) != want {

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // definitionOf returns an identifier for a binlog table definition.
@@ -20,7 +21,7 @@ func definitionOf(definition []byte) string {
 
 // passed reports whether a definition's rows are skipped at the reader's
 // position.
-func (v *View) passed(n ddl.Name, definition []byte) (bool, error) {
+func (v *View) passed(n tablename.Name, definition []byte) (bool, error) {
 	v.h.mu.Lock()
 	some := len(v.h.skips[n]) > 0
 	v.h.mu.Unlock()
@@ -55,7 +56,7 @@ func (v *View) passed(n ddl.Name, definition []byte) (bool, error) {
 // skipRows skips a definition's rows, in every replay, from here until a
 // statement changes the table (I5). It returns false if that cannot be
 // recorded.
-func (v *View) skipRows(n ddl.Name, definition []byte) (bool, error) {
+func (v *View) skipRows(n tablename.Name, definition []byte) (bool, error) {
 	here, err := v.src.Here()
 	if err != nil {
 		return false, err
@@ -87,7 +88,7 @@ func (v *View) skipRows(n ddl.Name, definition []byte) (bool, error) {
 func (v *View) ends(st *binlog.Statement) error {
 	v.h.mu.Lock()
 	v.said = placeOf(st.GTID, st.ServerUUID, st.File, st.Start)
-	_, some := v.h.skips.affect(ddl.Name{})
+	_, some := v.h.skips.affect(tablename.Name{})
 	v.h.mu.Unlock()
 	if !some {
 		return nil
@@ -144,7 +145,7 @@ func (h *History) Adopt(data []byte) (bool, error) {
 
 // PassesOver reports whether any rows of a table are skipped. The zero Name
 // selects all tables. still reports whether future rows are skipped too.
-func (h *History) PassesOver(n ddl.Name) (any, still bool) {
+func (h *History) PassesOver(n tablename.Name) (any, still bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.skips.affect(n)

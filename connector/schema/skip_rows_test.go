@@ -5,6 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // I5: the same rows are skipped after any lookup, compaction, Forget or rebuild.
@@ -81,7 +82,7 @@ func TestSkippedRowsStaySkipped(t *testing.T) {
 	check("ended", 400, 500, 600)
 	save(700)
 	// The history is rebuilt, because its statements were purged or it was forgotten.
-	h.begin(srv, positionAt(300), positionAt(900), map[ddl.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: integer("a", "b")})
+	h.begin(srv, positionAt(300), positionAt(900), map[tablename.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: integer("a", "b")})
 	check("anew", 400, 500, 600)
 	if err := look(h, 300).Changed(said(350, "ALTER TABLE t ADD e INT")); err != nil {
 		t.Fatal(err)
@@ -134,7 +135,7 @@ func TestSkipBySlowerReader(t *testing.T) {
 	if ok, err := view().skipRows(shopT, []byte("map")); ok || err != nil {
 		t.Error(ok, err)
 	}
-	u := ddl.Name{Schema: "shop", Table: "u"}
+	u := tablename.Name{Schema: "shop", Table: "u"}
 	src.at = positionAt(300)
 	if err := view().Changed(said(400, "CREATE TABLE u (a INT)")); err != nil {
 		t.Fatal(err)

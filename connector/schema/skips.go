@@ -3,8 +3,8 @@ package schema
 import (
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Limits on recorded skips, to bound memory (I9).
@@ -26,7 +26,7 @@ type decision struct {
 	Until *savedPlace `json:"until,omitempty"` // where it was forgotten
 }
 
-func (d *decision) name() ddl.Name { return ddl.Name{Schema: d.Schema, Table: d.Table} }
+func (d *decision) name() tablename.Name { return tablename.Name{Schema: d.Schema, Table: d.Table} }
 
 func (d *decision) open() bool { return d.By == nil && d.Until == nil }
 
@@ -50,10 +50,10 @@ func (d *decision) over(pos *event.Position) bool {
 
 // skips holds the decisions of each table. They outlive all other history, so that
 // replays match (I5). History.mu guards them.
-type skips map[ddl.Name][]*decision
+type skips map[tablename.Name][]*decision
 
 // full reports whether a table can have no further decision.
-func (s skips) full(n ddl.Name) bool {
+func (s skips) full(n tablename.Name) bool {
 	all := 0
 	for _, list := range s {
 		all += len(list)
@@ -68,9 +68,9 @@ func (s skips) full(n ddl.Name) bool {
 }
 
 // affect implements History.PassesOver.
-func (s skips) affect(n ddl.Name) (any, still bool) {
+func (s skips) affect(n tablename.Name) (any, still bool) {
 	for m, list := range s {
-		if n == (ddl.Name{}) || n == m {
+		if n == (tablename.Name{}) || n == m {
 			any = any || len(list) > 0
 			still = still || slices.ContainsFunc(list, (*decision).open)
 		}
@@ -109,7 +109,7 @@ func (s skips) dropPassed(cursors []event.Position) {
 
 // end ends a table's skips after the position read so far, so that
 // skipped rows stay skipped in a replay (I5).
-func (s skips) end(n ddl.Name, read *event.Position) {
+func (s skips) end(n tablename.Name, read *event.Position) {
 	var kept []*decision
 	for _, d := range s[n] {
 		if from := d.From.position(); !comparable(&from, read) {

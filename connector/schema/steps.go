@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 var ifNotExists = regexp.MustCompile(`(?i)\bIF\s+NOT\s+EXISTS\b`)
@@ -16,18 +17,18 @@ var ifNotExists = regexp.MustCompile(`(?i)\bIF\s+NOT\s+EXISTS\b`)
 // it also covers tables that are unknown or not captured.
 func stepsOf(st *ddl.Statement, srv ddl.Server) (steps []*step) {
 	about := ddl.Describe(st, srv)
-	var first ddl.Name
+	var first tablename.Name
 	for i, c := range about.Changes {
 		if c.Object != event.ObjectTable {
 			continue
 		}
-		n := ddl.Name{Schema: c.Schema, Table: c.Name}
+		n := c.Target()
 		switch {
 		case c.Action == event.ActionRename:
-			steps = append(steps, &step{Kind: stepRename, From: ddl.Name{Schema: c.Old.Schema, Table: c.Old.Name}, To: n})
+			steps = append(steps, &step{Kind: stepRename, From: c.Old, To: n})
 		case c.Action == event.ActionCreate:
 			steps = append(steps, creationOf(st, n, &c)...)
-		case c.Action == event.ActionAlter && first == ddl.Name{}:
+		case c.Action == event.ActionAlter && first == tablename.Name{}:
 			first = n
 			if added := ddl.AddedColumns(st, srv); len(added)+len(about.RenamedColumns) > 0 {
 				steps = append(steps, &step{Kind: stepColumns, To: n, Renamed: about.RenamedColumns, Added: added})
@@ -35,10 +36,10 @@ func stepsOf(st *ddl.Statement, srv ddl.Server) (steps []*step) {
 			continue
 		}
 		// Partitions are exchanged with a second table, or converted to or from it.
-		if c.Moved && first != (ddl.Name{}) {
+		if c.Moved && first != (tablename.Name{}) {
 			steps = append(steps, &step{Kind: stepCopy, From: first, To: n})
 		}
-		if i > 0 && about.Changes[i-1].Moved && first != (ddl.Name{}) {
+		if i > 0 && about.Changes[i-1].Moved && first != (tablename.Name{}) {
 			steps = append(steps, &step{Kind: stepCopy, From: n, To: first, Existing: true})
 		}
 	}
@@ -61,7 +62,7 @@ func (v *View) stepsAt(st *binlog.Statement, about *event.Statement, at *version
 	}
 	created := v.createdBy(parsed, about)
 	first := about.First()
-	exists := first.Action == event.ActionCreate && mayKeepTable(parsed) && v.knows(ddl.Name{Schema: first.Schema, Table: first.Name})
+	exists := first.Action == event.ActionCreate && mayKeepTable(parsed) && v.knows(first.Target())
 	if first.Action == event.ActionCreate {
 		steps = v.markCreation(steps, created, exists)
 	}
@@ -129,16 +130,16 @@ func (v *View) wasRead(at *version) bool {
 // mayKeepTable reports whether a CREATE TABLE leaves an existing table as it is.
 func mayKeepTable(st *ddl.Statement) bool { return st.Error != 0 || ifNotExists.MatchString(st.Text) }
 
-func creationOf(st *ddl.Statement, n ddl.Name, c *event.Change) (steps []*step) {
+func creationOf(st *ddl.Statement, n tablename.Name, c *event.Change) (steps []*step) {
 	if !mayKeepTable(st) {
 		steps = append(steps, &step{Kind: stepRecreate, To: n})
 	}
-	if c.Like != (event.Name{}) {
-		original := ddl.Name{Schema: c.Like.Schema, Table: c.Like.Name}
+	if c.Like != (tablename.Name{}) {
+		original := c.Like
 		return append(steps, &step{Kind: stepCopy, From: original, To: n})
 	}
 	for _, original := range toolcopy.Originals(n.Table) { // pt-online-schema-change does not use LIKE
-		steps = append(steps, &step{Kind: stepCopy, From: ddl.Name{Schema: n.Schema, Table: original}, To: n})
+		steps = append(steps, &step{Kind: stepCopy, From: tablename.Name{Schema: n.Schema, Table: original}, To: n})
 	}
 	return steps
 }
@@ -152,12 +153,12 @@ func (v *View) drops(about *event.Statement, at *version) (steps []*step) {
 	if len(v.h.defs.places[at.place()]) > 0 {
 		return nil
 	}
-	var names []ddl.Name
+	var names []tablename.Name
 	for _, c := range about.Changes {
 		switch {
 		case c.Action != event.ActionDrop && !c.Replaces:
 		case c.Object == event.ObjectTable:
-			names = append(names, ddl.Name{Schema: c.Schema, Table: c.Name})
+			names = append(names, c.Target())
 		case c.Object == event.ObjectDatabase:
 			names = v.Names(c.Schema)
 		}
@@ -179,9 +180,9 @@ func (v *View) followRoster(about *event.Statement) {
 			continue
 		}
 		if c.Action == event.ActionRename {
-			v.lineage.updateRoster(ddl.Name{Schema: c.Old.Schema, Table: c.Old.Name}, false)
+			v.lineage.updateRoster(c.Old, false)
 		}
-		v.lineage.updateRoster(ddl.Name{Schema: c.Schema, Table: c.Name}, c.Action != event.ActionDrop && v.scope(c.Schema))
+		v.lineage.updateRoster(c.Target(), c.Action != event.ActionDrop && v.scope(c.Schema))
 	}
 }
 
@@ -204,6 +205,6 @@ func (v *View) record(after *step, at *version, steps []*step) *step {
 
 // Lineage returns the lineage of a table at the reader's position. Equal results
 // describe the same table.
-func (v *View) Lineage(n ddl.Name) event.Lineage {
+func (v *View) Lineage(n tablename.Name) event.Lineage {
 	return v.lineage.lineage.of(v.srv.Fold(n), v.lastStep)
 }

@@ -7,18 +7,19 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A new server may have renamed tables in statements that no reader sees. So each table that
 // appears with it counts as a copy of each that vanishes (I16). The steps lead through a junction,
 // which is a name without a database, so that their number is the sum and not the product.
 
-func isJunction(n ddl.Name) bool { return n.Schema == "" }
+func isJunction(n tablename.Name) bool { return n.Schema == "" }
 
 // tableSet has the tables that exist at some position. A definition may be nil.
-type tableSet = map[ddl.Name]*ddl.Table
+type tableSet = map[tablename.Name]*ddl.Table
 
-func setOf(names []ddl.Name) tableSet {
+func setOf(names []tablename.Name) tableSet {
 	tables := tableSet{}
 	for _, n := range names {
 		tables[n] = nil
@@ -28,16 +29,16 @@ func setOf(names []ddl.Name) tableSet {
 
 // roster names a server's tables while a history has no definitions.
 type roster struct {
-	Supplier Supplier   `json:"supplier"`
-	Tables   []ddl.Name `json:"tables"` // sorted
+	Supplier Supplier         `json:"supplier"`
+	Tables   []tablename.Name `json:"tables"` // sorted
 }
 
 func newRoster(s Supplier, tables tableSet) *roster {
-	return &roster{s, slices.SortedFunc(maps.Keys(tables), compareNames)}
+	return &roster{s, slices.SortedFunc(maps.Keys(tables), tablename.Compare)}
 }
 
 // tablesAt returns the tables that may exist, given the version of each. History.mu is held.
-func (d *definitions) tablesAt(at func(ddl.Name) *version) tableSet {
+func (d *definitions) tablesAt(at func(tablename.Name) *version) tableSet {
 	tables := tableSet{}
 	for n := range d.names("") {
 		switch v := at(n); {
@@ -64,7 +65,7 @@ func (h *History) lastTables() (Supplier, tableSet) {
 	if r := h.servers.roster; r != nil {
 		return r.Supplier, setOf(r.Tables)
 	}
-	return h.servers.supplier, h.defs.tablesAt(func(n ddl.Name) *version {
+	return h.servers.supplier, h.defs.tablesAt(func(n tablename.Name) *version {
 		if list := h.defs.lists[n]; len(list) > 0 {
 			return list[len(list)-1]
 		}
@@ -88,25 +89,25 @@ func (x *opener) followTables(former Supplier, before, now tableSet) {
 }
 
 // keepsDropOf reports whether the roster has a table, and an exclusion or a filter could ask for that later.
-func (h *History) keepsDropOf(n ddl.Name) bool {
+func (h *History) keepsDropOf(n tablename.Name) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.servers.roster == nil || len(h.lineage.rowRules()) == 0 {
 		return false
 	}
-	_, listed := slices.BinarySearchFunc(h.servers.roster.Tables, n, compareNames)
+	_, listed := slices.BinarySearchFunc(h.servers.roster.Tables, n, tablename.Compare)
 	return listed
 }
 
 // updateRoster follows a statement's effect on a table.
-func (h *History) updateRoster(n ddl.Name, exists bool) {
+func (h *History) updateRoster(n tablename.Name, exists bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.servers.roster
 	if r == nil || n.Table == "" {
 		return
 	}
-	switch i, listed := slices.BinarySearchFunc(r.Tables, n, compareNames); {
+	switch i, listed := slices.BinarySearchFunc(r.Tables, n, tablename.Compare); {
 	case exists == listed:
 		return
 	case exists:
@@ -144,12 +145,12 @@ func (x *opener) recordSuccession(vanished, appeared tableSet) {
 	if len(vanished) == 0 || len(appeared) == 0 {
 		return
 	}
-	junction := ddl.Name{Table: fmt.Sprint(x.o.Supplier.UUID, " ", x.o.Lineage.lineage.len())}
+	junction := tablename.Name{Table: fmt.Sprint(x.o.Supplier.UUID, " ", x.o.Lineage.lineage.len())}
 	var steps []*step
-	for _, n := range slices.SortedFunc(maps.Keys(vanished), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(vanished), tablename.Compare) {
 		steps = append(steps, &step{Kind: stepCopy, From: n, To: junction, Columns: allColumns(vanished[n])})
 	}
-	x.appeared = slices.SortedFunc(maps.Keys(appeared), compareNames)
+	x.appeared = slices.SortedFunc(maps.Keys(appeared), tablename.Compare)
 	for _, n := range x.appeared {
 		steps = append(steps, &step{Kind: stepCopy, From: junction, To: n})
 	}
@@ -173,7 +174,7 @@ func allColumns(t *ddl.Table) (names []string) {
 // recordUnseen adds steps that only a comparison of servers shows. They precede the reader, because
 // no statement will take it past them.
 func (x *opener) recordUnseen(steps []*step) {
-	at := lookedUp(ddl.Name{}, &x.start, ddl.Unknown, nil)
+	at := lookedUp(tablename.Name{}, &x.start, ddl.Unknown, nil)
 	at.Start = math.MaxUint64 - uint64(x.o.Lineage.lineage.len()) // the place of no statement or other comparison
 	v := x.h.View(x.start, x.o)
 	v.record(v.lastStep, at, steps)

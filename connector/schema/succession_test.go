@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // inherits reports whether a reader after from transactions knows a column as a copy of one of shop.t.
 func (s *node) inherits(k *box, from int, column string) bool {
 	table, column, _ := strings.Cut(column, ".")
-	aliases := s.open(reload(s.t, k), from).opt.View.Lineage(ddl.Name{Schema: "shop", Table: table}).Aliases(column)
+	aliases := s.open(reload(s.t, k), from).opt.View.Lineage(tablename.Name{Schema: "shop", Table: table}).Aliases(column)
 	return slices.Contains(aliases, event.Alias{Schema: "shop", Table: "t", Column: column})
 }
 

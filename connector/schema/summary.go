@@ -7,11 +7,12 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Summary describes a table's history for display.
 type Summary struct {
-	Name     ddl.Name
+	Name     tablename.Name
 	Versions int       // in addition to the information_schema baseline
 	State    ddl.State // of the newest
 	Columns  int
@@ -23,7 +24,7 @@ type Summary struct {
 func (h *History) Tables() (list []Summary, at, read event.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := map[ddl.Name]*Summary{}
+	all := map[tablename.Name]*Summary{}
 	for n, t := range h.defs.base {
 		all[n] = &Summary{Name: n, State: ddl.Known, Columns: len(t.Columns)}
 		if t == tablepool.Omitted {
@@ -43,7 +44,7 @@ func (h *History) Tables() (list []Summary, at, read event.Position) {
 		}
 		all[n].Passed = slices.ContainsFunc(l, (*decision).open)
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(all), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(all), tablename.Compare) {
 		if n.Table != "" {
 			list = append(list, *all[n])
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Supplier identifies the server that definitions came from. Another server
@@ -68,7 +69,7 @@ func (d *definitions) supplied() (all []*version) {
 }
 
 // Differing returns the tables that get the definition of another server at the view's start or later.
-func (v *View) Differing() (tables []ddl.Name) {
+func (v *View) Differing() (tables []tablename.Name) {
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	for _, x := range v.h.defs.supplied() {
@@ -119,7 +120,7 @@ func (v *View) cross() (bool, error) {
 
 // upcomingOwn returns the definition that the reader's own server was found to
 // have later, if no statement changes the table until then. Otherwise it is nil.
-func (v *View) upcomingOwn(n ddl.Name) *ddl.Table {
+func (v *View) upcomingOwn(n tablename.Name) *ddl.Table {
 	if len(v.pending) == 0 {
 		return nil
 	}

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A rule or exclusion that matches no table may have been meant for a new one, which is then held
@@ -12,12 +12,12 @@ import (
 // Package transform decides what a mark means.
 
 type savedSuspect struct {
-	ddl.Name
+	tablename.Name
 	Marks []string `json:"marks"`
 }
 
 // Suspect adds the mark of a protection to a table. The history must be loaded.
-func (h *History) Suspect(n ddl.Name, mark string) {
+func (h *History) Suspect(n tablename.Name, mark string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	l := &h.lineage
@@ -31,9 +31,9 @@ func (h *History) Suspect(n ddl.Name, mark string) {
 }
 
 // suspect replaces the list, because readers keep it. l.mu is held.
-func (l *lineage) suspect(n ddl.Name, marks ...string) {
+func (l *lineage) suspect(n tablename.Name, marks ...string) {
 	if l.suspects == nil {
-		l.suspects = map[ddl.Name][]string{}
+		l.suspects = map[tablename.Name][]string{}
 	}
 	l.suspects[n] = union(l.suspects[n], marks)
 }
@@ -46,7 +46,7 @@ func (t tableLineage) SuspectedBy() []string {
 }
 
 // withSuspects adds the marked tables to a list of names. l.mu is held.
-func (l *lineage) withSuspects(names []ddl.Name) []ddl.Name {
+func (l *lineage) withSuspects(names []tablename.Name) []tablename.Name {
 	for n := range l.suspects {
 		if !slices.Contains(names, n) {
 			names = append(names, n)
@@ -58,7 +58,7 @@ func (l *lineage) withSuspects(names []ddl.Name) []ddl.Name {
 func (l *lineage) savedSuspects() (saved []savedSuspect) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, n := range slices.SortedFunc(maps.Keys(l.suspects), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(l.suspects), tablename.Compare) {
 		saved = append(saved, savedSuspect{n, l.suspects[n]})
 	}
 	return saved

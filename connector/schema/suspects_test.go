@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestSuspectsOutlastTheDefinitions(t *testing.T) {
-	carts, h := ddl.Name{Schema: "shop", Table: "carts"}, NewHistory(nil)
+	carts, h := tablename.Name{Schema: "shop", Table: "carts"}, NewHistory(nil)
 	h.Suspect(carts, "mark")
 	saved, err := h.encode(nil)
 	if err != nil {
@@ -19,7 +19,7 @@ func TestSuspectsOutlastTheDefinitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	marks := loaded.Lineage(carts).(tableLineage).SuspectedBy()
-	if !slices.Equal(marks, []string{"mark"}) || !slices.Equal(loaded.Copies(), []ddl.Name{carts}) {
+	if !slices.Equal(marks, []string{"mark"}) || !slices.Equal(loaded.Copies(), []tablename.Name{carts}) {
 		t.Errorf("got the marks %q, and the tables %v", marks, loaded.Copies())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A search for originals must not cost more with each tenant. So a view sorts its tables into
@@ -21,7 +22,7 @@ import (
 // tableIndex has the tables at a view's position.
 type tableIndex struct {
 	basis   indexBasis
-	tables  map[ddl.Name]indexedTable
+	tables  map[tablename.Name]indexedTable
 	classes map[classKey]*tableClass
 	stale   tableSet
 
@@ -30,7 +31,7 @@ type tableIndex struct {
 	byColumn map[string][]*tableClass
 
 	// dependents has, for a name, the tables that have it as an alias. Renaming it can bring them a rule.
-	dependents map[ddl.Name]tableSet
+	dependents map[tablename.Name]tableSet
 
 	columnPatterns, rowPatterns []*rulePattern
 }
@@ -45,7 +46,7 @@ type indexBasis struct {
 
 type indexedTable struct {
 	class   *tableClass
-	aliases []ddl.Name
+	aliases []tablename.Name
 }
 
 type classKey struct {
@@ -57,20 +58,20 @@ type classKey struct {
 
 type tableClass struct {
 	classKey
-	def      *ddl.Table // of any member; may be nil unless it is proven
-	column   string     // see tableIndex.byColumn
-	bySchema []ddl.Name // the members, sorted by compareNames
-	byTable  []ddl.Name // likewise by compareTables
+	def      *ddl.Table       // of any member; may be nil unless it is proven
+	column   string           // see tableIndex.byColumn
+	bySchema []tablename.Name // the members, sorted by tablename.Compare
+	byTable  []tablename.Name // likewise by compareTables
 }
 
-func compareTables(a, b ddl.Name) int {
+func compareTables(a, b tablename.Name) int {
 	return cmp.Or(cmp.Compare(a.Table, b.Table), cmp.Compare(a.Schema, b.Schema))
 }
 
 // addSamples adds a few members to a set: some from the database of a new table, and some from anywhere.
 // It takes two of each, because the new table itself may be one, and a search must notice an ambiguity.
-func (c *tableClass) addSamples(to tableSet, created ddl.Name) {
-	near, _ := slices.BinarySearchFunc(c.bySchema, ddl.Name{Schema: created.Schema}, compareNames)
+func (c *tableClass) addSamples(to tableSet, created tablename.Name) {
+	near, _ := slices.BinarySearchFunc(c.bySchema, tablename.Name{Schema: created.Schema}, tablename.Compare)
 	for _, i := range []int{0, 1, near, near + 1} {
 		if i < len(c.bySchema) {
 			to[c.bySchema[i]] = nil
@@ -79,7 +80,7 @@ func (c *tableClass) addSamples(to tableSet, created ddl.Name) {
 }
 
 // addOriginals is addSamples, unless the members may differ.
-func (c *tableClass) addOriginals(to tableSet, created ddl.Name) {
+func (c *tableClass) addOriginals(to tableSet, created tablename.Name) {
 	if c.proven {
 		c.addSamples(to, created)
 	} else {
@@ -88,10 +89,10 @@ func (c *tableClass) addOriginals(to tableSet, created ddl.Name) {
 }
 
 // addNamesakes adds the members whose names are within a new table's: from its database, and from any one.
-func (c *tableClass) addNamesakes(to tableSet, created ddl.Name) {
+func (c *tableClass) addNamesakes(to tableSet, created tablename.Name) {
 	for _, word := range wordsOf(created.Table) {
 		for _, schema := range []string{created.Schema, ""} {
-			i, _ := slices.BinarySearchFunc(c.byTable, ddl.Name{Schema: schema, Table: word}, compareTables)
+			i, _ := slices.BinarySearchFunc(c.byTable, tablename.Name{Schema: schema, Table: word}, compareTables)
 			if i < len(c.byTable) && c.byTable[i].Table == word {
 				to[c.byTable[i]] = nil
 			}
@@ -100,7 +101,7 @@ func (c *tableClass) addNamesakes(to tableSet, created ddl.Name) {
 }
 
 // changed marks a name whose definition or lineage has changed. x may be nil.
-func (x *tableIndex) changed(n ddl.Name) {
+func (x *tableIndex) changed(n tablename.Name) {
 	if x != nil && n.Table != "" && !isJunction(n) {
 		x.stale[n] = nil
 	}
@@ -136,14 +137,14 @@ func (s *originalSearch) index() *tableIndex {
 	}
 	if v.index == nil || v.index.basis != basis {
 		v.index = &tableIndex{
-			basis: basis, tables: map[ddl.Name]indexedTable{}, classes: map[classKey]*tableClass{}, stale: v.tables(),
-			byColumn: map[string][]*tableClass{}, dependents: map[ddl.Name]tableSet{},
+			basis: basis, tables: map[tablename.Name]indexedTable{}, classes: map[classKey]*tableClass{}, stale: v.tables(),
+			byColumn: map[string][]*tableClass{}, dependents: map[tablename.Name]tableSet{},
 			columnPatterns: s.ruled.patterns(), rowPatterns: s.rowRuled.patterns(),
 		}
 		maps.Copy(v.index.stale, v.lineage.rosterAndLineage(s.after))
 	}
 	x := v.index
-	for _, n := range slices.SortedFunc(maps.Keys(x.stale), compareNames) {
+	for _, n := range slices.SortedFunc(maps.Keys(x.stale), tablename.Compare) {
 		x.remove(n)
 		s.classify(x, n)
 	}
@@ -152,7 +153,7 @@ func (s *originalSearch) index() *tableIndex {
 }
 
 // classify adds a table to the index, unless it is known not to exist.
-func (s *originalSearch) classify(x *tableIndex, n ddl.Name) {
+func (s *originalSearch) classify(x *tableIndex, n tablename.Name) {
 	lineage := s.v.lineage.lineage.of(n, s.after)
 	state, _ := s.v.def(n)
 	lookedUp := s.v.originals[n]
@@ -171,7 +172,7 @@ func (s *originalSearch) classify(x *tableIndex, n ddl.Name) {
 		traits = append(traits, fmt.Sprint(strings.ToLower(columns[i]), " ", def.Columns[i].DataType, " ", isVisible(&def.Columns[i])))
 	}
 	if key.columnRule {
-		traits = append(traits, fmt.Sprint(s.ruled.adds(n, ddl.Name{})))
+		traits = append(traits, fmt.Sprint(s.ruled.adds(n, tablename.Name{})))
 		for p := range s.protections(n, lineage, append(columns, "")) {
 			traits = append(traits, fmt.Sprint(p))
 		}
@@ -179,7 +180,7 @@ func (s *originalSearch) classify(x *tableIndex, n ddl.Name) {
 	for i, rule := range s.rowRuled {
 		if s.reaches(rule, n) {
 			key.rowRule = true
-			traits = append(traits, fmt.Sprint(i, rule.Match(n.Schema, n.Table)))
+			traits = append(traits, fmt.Sprint(i, rule.MatchName(n)))
 		}
 	}
 	slices.Sort(traits)
@@ -187,7 +188,7 @@ func (s *originalSearch) classify(x *tableIndex, n ddl.Name) {
 
 	t := indexedTable{class: x.classOf(key, def)}
 	for _, a := range lineage.Aliases("") {
-		t.aliases = append(t.aliases, ddl.Name{Schema: a.Schema, Table: a.Table})
+		t.aliases = append(t.aliases, a.TableName())
 	}
 	x.add(n, t)
 }
@@ -213,10 +214,10 @@ func (x *tableIndex) classOf(key classKey, def *ddl.Table) *tableClass {
 	return c
 }
 
-func (x *tableIndex) add(n ddl.Name, t indexedTable) {
+func (x *tableIndex) add(n tablename.Name, t indexedTable) {
 	x.tables[n] = t
 	c := t.class
-	i, _ := slices.BinarySearchFunc(c.bySchema, n, compareNames)
+	i, _ := slices.BinarySearchFunc(c.bySchema, n, tablename.Compare)
 	c.bySchema = slices.Insert(c.bySchema, i, n)
 	i, _ = slices.BinarySearchFunc(c.byTable, n, compareTables)
 	c.byTable = slices.Insert(c.byTable, i, n)
@@ -229,14 +230,14 @@ func (x *tableIndex) add(n ddl.Name, t indexedTable) {
 	x.count(n, 1)
 }
 
-func (x *tableIndex) remove(n ddl.Name) {
+func (x *tableIndex) remove(n tablename.Name) {
 	t, found := x.tables[n]
 	if !found {
 		return
 	}
 	delete(x.tables, n)
 	c := t.class
-	i, _ := slices.BinarySearchFunc(c.bySchema, n, compareNames)
+	i, _ := slices.BinarySearchFunc(c.bySchema, n, tablename.Compare)
 	c.bySchema = slices.Delete(c.bySchema, i, i+1)
 	i, _ = slices.BinarySearchFunc(c.byTable, n, compareTables)
 	c.byTable = slices.Delete(c.byTable, i, i+1)
@@ -256,9 +257,9 @@ func (x *tableIndex) remove(n ddl.Name) {
 	x.count(n, -1)
 }
 
-func (x *tableIndex) count(n ddl.Name, change int) {
+func (x *tableIndex) count(n tablename.Name, change int) {
 	for _, p := range slices.Concat(x.columnPatterns, x.rowPatterns) {
-		if p.filter.Match(n.Schema, n.Table) {
+		if p.filter.MatchName(n) {
 			p.tables += change
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // markCreation adds what only the definitions can say about the steps of a CREATE TABLE: whether its
@@ -29,14 +30,14 @@ func (v *View) markCreation(steps []*step, created ddl.Change, exists bool) []*s
 	return steps
 }
 
-func (v *View) knows(n ddl.Name) bool {
+func (v *View) knows(n tablename.Name) bool {
 	state, _ := v.def(n)
 	return state == ddl.Known
 }
 
 // hadTable reports whether the definitions show that a table has had a name. Without a base
 // they cannot, because DROP TABLE IF EXISTS leaves a version too; see step.listed.
-func (v *View) hadTable(n ddl.Name) bool {
+func (v *View) hadTable(n tablename.Name) bool {
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	return v.lineage == v.h && v.at(n) != nil
@@ -44,7 +45,7 @@ func (v *View) hadTable(n ddl.Name) bool {
 
 // resemblesFormer reports whether a new table has exactly the columns of the last one of its name.
 // Jobs create unrelated tables under one scratch name, so the name alone shows no takeover.
-func (v *View) resemblesFormer(n ddl.Name, def *ddl.Table, statement []*step) bool {
+func (v *View) resemblesFormer(n tablename.Name, def *ddl.Table, statement []*step) bool {
 	former := allColumns(v.h.Former(n))
 	for _, s := range append([]*step{v.lineage.lineage.of(n, v.lastStep).last}, statement...) {
 		if s != nil && s.Kind == stepDrop && s.To == n {
@@ -57,7 +58,7 @@ func (v *View) resemblesFormer(n ddl.Name, def *ddl.Table, statement []*step) bo
 // createdBy returns the table of a CREATE TABLE that lists its columns, or the zero Change.
 func (v *View) createdBy(st *ddl.Statement, about *event.Statement) ddl.Change {
 	c := about.First()
-	if c.Action != event.ActionCreate || c.Object != event.ObjectTable || c.Like != (event.Name{}) {
+	if c.Action != event.ActionCreate || c.Object != event.ObjectTable || c.Like != (tablename.Name{}) {
 		return ddl.Change{}
 	}
 	changes := ddl.Apply(st, v.srv, emptyDatabases{})

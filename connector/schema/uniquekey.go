@@ -6,11 +6,12 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // uniqueKey sets t.UniqueKey for a TABLE_MAP without key metadata. It looks up
 // the keys if the history lacks them, as one saved by an earlier release does.
-func (b *Builder) uniqueKey(t *event.Table, n ddl.Name, def *ddl.Table) error {
+func (b *Builder) uniqueKey(t *event.Table, n tablename.Name, def *ddl.Table) error {
 	if setUniqueKey(t, def) {
 		return nil
 	}
@@ -52,7 +53,7 @@ func withRowEnd(key []int, def *ddl.Table) []int {
 // outcome is recorded even if they cannot be established, because message keys
 // must be the same in every replay (I5). That case does not stop the stream:
 // the rows decode correctly without a key.
-func (v *View) resolveKeys(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
+func (v *View) resolveKeys(n tablename.Name, def *ddl.Table) (*ddl.Table, error) {
 	here, err := v.src.Here()
 	if err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func (v *View) resolveKeys(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
 
 // amend replaces the definition at the reader's position with a more complete
 // one, and returns that. h.mu is held.
-func (v *View) amend(n ddl.Name, current, complete *ddl.Table) *ddl.Table {
+func (v *View) amend(n tablename.Name, current, complete *ddl.Table) *ddl.Table {
 	def, x := v.h.defs.pool.Intern(complete), v.at(n)
 	if x != nil {
 		v.h.defs.redefine(x, x.State, def)

@@ -12,7 +12,7 @@ func (b *Builder) completed(t *event.Table, def *ddl.Table, hides hiding) (*ddl.
 	if !def.Incomplete() {
 		return def, nil
 	}
-	forget := ", then run: binlogmq schema forget --table " + errcode.ShellWord(t.Schema+"."+t.Name)
+	forget := ", then run: binlogmq schema forget --table " + errcode.ShellWord(t.FullName())
 	full := def.Completed(len(t.Columns), hides != hidesAll)
 	switch {
 	case b.opt.Narrowed == nil || !b.opt.Narrowed(t):

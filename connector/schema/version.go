@@ -5,6 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // version is what one statement made of one table.
@@ -37,7 +38,7 @@ type version struct {
 	Late   bool `json:"late,omitempty"`   // the new definition was not known then
 }
 
-func (v *version) name() ddl.Name { return ddl.Name{Schema: v.Schema, Table: v.Table} }
+func (v *version) name() tablename.Name { return tablename.Name{Schema: v.Schema, Table: v.Table} }
 
 func (v *version) place() string { return placeOf(v.GTID, v.Server, v.File, v.Start) }
 
@@ -62,7 +63,7 @@ func (v *version) position() event.Position {
 }
 
 // lookedUp returns a version that holds from a transaction end.
-func lookedUp(n ddl.Name, at *event.Position, state ddl.State, t *ddl.Table) *version {
+func lookedUp(n tablename.Name, at *event.Position, state ddl.State, t *ddl.Table) *version {
 	return &version{
 		Schema: n.Schema, Table: n.Table, Server: at.ServerUUID, File: at.File, Start: at.Offset, End: at.Offset, GTIDs: at.GTIDs.Clone(),
 		State: state, Def: t, Looked: true,

@@ -9,12 +9,13 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // live limits the events of a system-versioned table to its current rows. Only the
 // history can show that a table is versioned. live never guesses from the columns,
 // because messages and their ordinals depend on the answer (I5, I6).
-func (b *Builder) live(t *event.Table, n ddl.Name, joined bool) error {
+func (b *Builder) live(t *event.Table, n tablename.Name, joined bool) error {
 	end := endColumn(t, joined)
 	if end < 0 {
 		return nil
@@ -76,7 +77,7 @@ func (b *Builder) useDeclaredPeriod(t *event.Table, def *ddl.Table) {
 
 // DeclaredPeriods returns the tables of which any known version ends its rows with a timestamp
 // that is not called row_end.
-func (h *History) DeclaredPeriods() (names []ddl.Name) {
+func (h *History) DeclaredPeriods() (names []tablename.Name) {
 	declares := func(def *ddl.Table) bool {
 		return def != nil && def.Versioned && slices.ContainsFunc(def.Columns, func(k ddl.Column) bool {
 			return k.RowEnd && k.Name != "row_end" && k.DataType == "timestamp"

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // ErrNoTable is returned by a Source if the table does not exist or access is
@@ -27,7 +28,7 @@ type Source interface {
 	// binlog position up to which it is valid. It returns an error matching
 	// ErrNoTable if a retry would not help. Any other error leaves the result
 	// unknown.
-	Describe(ddl.Name) (*ddl.Table, event.Position, error)
+	Describe(tablename.Name) (*ddl.Table, event.Position, error)
 
 	// Scan reports every DDL statement between two positions, in order. If its error has
 	// a method Reached() event.Position, the next scan continues at that transaction end.
@@ -46,18 +47,18 @@ type View struct {
 	nameless bool
 
 	start  event.Position
-	behind bool                  // the reader may be before the position where base was read
-	ahead  map[ddl.Name]int      // statements per table between the reader and that position; nil if unknown
-	cur    map[ddl.Name]*version // nil: none
-	said   string                // the last statement, by placeOf
+	behind bool                        // the reader may be before the position where base was read
+	ahead  map[tablename.Name]int      // statements per table between the reader and that position; nil if unknown
+	cur    map[tablename.Name]*version // nil: none
+	said   string                      // the last statement, by placeOf
 
 	lineage  *History // where lineage is recorded
 	lastStep *step    // that the reader has passed
 
 	supplier Supplier
-	rewrites int64      // of the history when the view began
-	pending  []*version // from other servers, after the reader
-	appeared []ddl.Name // with this server, in the place of other tables
+	rewrites int64            // of the history when the view began
+	pending  []*version       // from other servers, after the reader
+	appeared []tablename.Name // with this server, in the place of other tables
 
 	scanned   statementCache
 	originals tableSet    // see lookUpOriginal
@@ -75,7 +76,7 @@ type ViewOptions struct {
 
 	// Captured selects the tables whose definitions are kept when the history
 	// is too large for all; nil: every table.
-	Captured func(ddl.Name) bool
+	Captured func(tablename.Name) bool
 
 	// Lineage, if set, keeps the lineage instead of the view's own history.
 	Lineage *History
@@ -92,7 +93,7 @@ type ViewOptions struct {
 func (h *History) View(start event.Position, o ViewOptions) *View {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	v := &View{h: h, src: o.Source, srv: o.Server, scope: o.Scope, charsets: o.Charsets, log: o.Logger, nameless: o.Nameless, start: start, cur: map[ddl.Name]*version{}}
+	v := &View{h: h, src: o.Source, srv: o.Server, scope: o.Scope, charsets: o.Charsets, log: o.Logger, nameless: o.Nameless, start: start, cur: map[tablename.Name]*version{}}
 	h.saver.captured, h.saver.unprotected = o.Captured, o.Unprotected
 	v.start.GTIDs = start.GTIDs.Clone()
 	v.originals = tableSet{}
@@ -109,7 +110,7 @@ func (h *History) View(start event.Position, o ViewOptions) *View {
 }
 
 // at returns the version that holds for a name; nil: what base says. h.mu is held.
-func (v *View) at(n ddl.Name) *version {
+func (v *View) at(n tablename.Name) *version {
 	if x, ok := v.cur[n]; ok {
 		return x
 	}
@@ -124,7 +125,7 @@ func (v *View) at(n ddl.Name) *version {
 }
 
 // Lookup implements ddl.Tables. h.mu is held.
-func (v *View) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
+func (v *View) Lookup(n tablename.Name) (ddl.State, *ddl.Table) {
 	if !v.h.defs.known || !v.followsTable(n) {
 		return ddl.Unknown, nil
 	}
@@ -144,7 +145,7 @@ func (v *View) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
 	// later created or dropped in the binlog. Other databases may have entered
 	// the scope after base was read.
 	if n.Table != "" {
-		if s, _ := v.Lookup(ddl.Name{Schema: n.Schema}); s != ddl.Unknown {
+		if s, _ := v.Lookup(tablename.Name{Schema: n.Schema}); s != ddl.Unknown {
 			return ddl.Absent, nil
 		}
 	}
@@ -157,8 +158,8 @@ func (v *View) follows(schema string) bool {
 }
 
 // Names implements ddl.Tables. h.mu is held.
-func (v *View) Names(schema string) []ddl.Name {
-	return slices.DeleteFunc(nameless{v}.Names(schema), func(n ddl.Name) bool {
+func (v *View) Names(schema string) []tablename.Name {
+	return slices.DeleteFunc(nameless{v}.Names(schema), func(n tablename.Name) bool {
 		state, _ := v.Lookup(n)
 		return state == ddl.Absent
 	})
@@ -167,11 +168,11 @@ func (v *View) Names(schema string) []ddl.Name {
 // nameless is ddl.Tables for finding out which tables a statement touches, whatever they were.
 type nameless struct{ v *View }
 
-func (t nameless) Lookup(n ddl.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
+func (t nameless) Lookup(n tablename.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
 
-func (t nameless) Names(schema string) []ddl.Name {
-	names := slices.SortedFunc(maps.Keys(t.v.h.defs.names(schema)), compareNames)
-	return slices.DeleteFunc(names, func(n ddl.Name) bool { return n.Table == "" })
+func (t nameless) Names(schema string) []tablename.Name {
+	names := slices.SortedFunc(maps.Keys(t.v.h.defs.names(schema)), tablename.Compare)
+	return slices.DeleteFunc(names, func(n tablename.Name) bool { return n.Table == "" })
 }
 
 // StatementOf returns a logged statement as package ddl reads it. charsets names the sets of the source's collations.
@@ -185,7 +186,7 @@ func StatementOf(st *binlog.Statement, charsets map[uint32]string) *ddl.Statemen
 func (v *View) statement(st *binlog.Statement) *ddl.Statement { return StatementOf(st, v.charsets) }
 
 // touched returns the tables and databases that a statement may change.
-func (v *View) touched(st *binlog.Statement) []ddl.Name {
+func (v *View) touched(st *binlog.Statement) []tablename.Name {
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	return ddl.Touched(v.statement(st), v.srv, nameless{v})
@@ -280,7 +281,7 @@ func (v *View) createsKnown(c event.Change) bool {
 	if c.Action != event.ActionCreate || c.Object != event.ObjectTable {
 		return false
 	}
-	state, _ := v.Lookup(ddl.Name{Schema: c.Schema, Table: c.Name})
+	state, _ := v.Lookup(c.Target())
 	return state == ddl.Known
 }
 
@@ -289,7 +290,7 @@ func (v *View) prepare(st *binlog.Statement) error {
 	if !v.nameless || !v.behind || v.ahead != nil {
 		return nil
 	}
-	followed := func(n ddl.Name) bool {
+	followed := func(n tablename.Name) bool {
 		v.h.mu.Lock()
 		defer v.h.mu.Unlock()
 		return v.follows(n.Schema)
@@ -349,7 +350,7 @@ func (v *View) insert(x, before *version) {
 
 // found reuses a lookup made by a reader at or before this position, after the
 // same statement. h.mu is held.
-func (v *View) found(n ddl.Name, here *event.Position) *version {
+func (v *View) found(n tablename.Name, here *event.Position) *version {
 	x := v.at(n)
 	list := v.h.defs.lists[n]
 	for i := slices.Index(list, x) + 1; i < len(list) && list[i].Looked && list[i].within(here); i++ {
@@ -362,7 +363,7 @@ func (v *View) found(n ddl.Name, here *event.Position) *version {
 
 // def returns a table's definition at the reader's position. which identifies
 // that definition.
-func (v *View) def(n ddl.Name) (state ddl.State, t *ddl.Table) {
+func (v *View) def(n tablename.Name) (state ddl.State, t *ddl.Table) {
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	return v.Lookup(n)
@@ -371,7 +372,7 @@ func (v *View) def(n ddl.Name) (state ddl.State, t *ddl.Table) {
 // enrichment returns a definition for a table that the binlog already
 // describes, or nil. It is the same in every replay, but is not verified for
 // this position.
-func (v *View) enrichment(n ddl.Name) (*ddl.Table, error) {
+func (v *View) enrichment(n tablename.Name) (*ddl.Table, error) {
 	v.h.mu.Lock()
 	x := v.at(n)
 	base := v.h.defs.baseDefinition(n)
@@ -404,7 +405,7 @@ func (v *View) enrichment(n ddl.Name) (*ddl.Table, error) {
 }
 
 // remember makes a definition that was looked up part of the history: as Known where it is proven, else as Unknown.
-func (v *View) remember(n ddl.Name, t *ddl.Table, state ddl.State, here *event.Position) {
+func (v *View) remember(n tablename.Name, t *ddl.Table, state ddl.State, here *event.Position) {
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	if !v.h.defs.known || !v.follows(n.Schema) {

@@ -25,7 +25,7 @@ type Field struct {
 // failure it returns dst unchanged and an error that names the column.
 func (r *Reader) Append(dst []byte, fields []Field) ([]byte, error) {
 	if len(fields) != len(r.columns) {
-		return dst, fmt.Errorf("table %s.%s: %d values for %d columns", r.table.Schema, r.table.Name, len(fields), len(r.columns))
+		return dst, fmt.Errorf("table %s: %d values for %d columns", r.table.FullName(), len(fields), len(r.columns))
 	}
 	out := append(dst, make([]byte, r.nulls)...)
 	for i := range r.columns {
@@ -35,7 +35,7 @@ func (r *Reader) Append(dst []byte, fields []Field) ([]byte, error) {
 		}
 		var err error
 		if out, err = r.columns[i].append(out, &fields[i]); err != nil {
-			return dst, fmt.Errorf("table %s.%s: column %q (%s): %w", r.table.Schema, r.table.Name, r.columns[i].Name, r.columns[i].SQLType, err)
+			return dst, fmt.Errorf("table %s: column %q (%s): %w", r.table.FullName(), r.columns[i].Name, r.columns[i].SQLType, err)
 		}
 	}
 	return out, nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Key returns the key columns used to read the table in order, or false if
@@ -42,7 +43,7 @@ func (r *Reader) Index() string {
 // Literals returns the row's key as SQL literals, for [Reader.Where]: fields are a whole row, as for [Reader.Append].
 func (r *Reader) Literals(fields []Field) ([]string, error) {
 	if len(fields) != len(r.columns) {
-		return nil, fmt.Errorf("table %s.%s: %d values for %d columns", r.table.Schema, r.table.Name, len(fields), len(r.columns))
+		return nil, fmt.Errorf("table %s: %d values for %d columns", r.table.FullName(), len(fields), len(r.columns))
 	}
 	out := make([]string, len(r.key))
 	for i, k := range r.key {
@@ -51,7 +52,7 @@ func (r *Reader) Literals(fields []Field) ([]string, error) {
 			f = r.columns[k].inUTC(&f)
 		}
 		if out[i], ok = r.columns[k].literal(&f); !ok {
-			return nil, fmt.Errorf("table %s.%s: column %q (%s) of the key: %w", r.table.Schema, r.table.Name, r.columns[k].Name, r.columns[k].SQLType, errValue)
+			return nil, fmt.Errorf("table %s: column %q (%s) of the key: %w", r.table.FullName(), r.columns[k].Name, r.columns[k].SQLType, errValue)
 		}
 	}
 	return out, nil
@@ -95,9 +96,9 @@ func (c *column) compared() string {
 	case c.Type == event.TypeSet:
 		return c.sql // by itself it would be compared with a number as one of less than 64 bits
 	case c.bytes:
-		return "CAST(" + cmp.Or(c.neutral, Quote(c.Name)) + " AS BINARY)"
+		return "CAST(" + cmp.Or(c.neutral, tablename.Quote(c.Name)) + " AS BINARY)"
 	}
-	return Quote(c.Name)
+	return tablename.Quote(c.Name)
 }
 
 // against compares the column with a literal.

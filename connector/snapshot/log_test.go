@@ -120,7 +120,7 @@ func items(t testing.TB) *event.Table {
 // chunkAt makes a chunk of rows, whose images are made of text, in parts of at most two.
 func chunkAt(table *event.Table, request string, ordinal int64, rows ...string) *Chunk {
 	c := &Chunk{Ordinal: ordinal, End: ordinal + int64(len(rows)) + 1, Counts: "c", Snapshot: &event.Snapshot{ID: request, Clients: []string{"a", "b"}}, ServerID: 7, Time: 1e15,
-		Before: Progress{Request: request}, After: Progress{Request: request, Table: &Table{"shop", "items"}, Last: rows[len(rows)-1:]}, Table: table}
+		Before: Progress{Request: request}, After: Progress{Request: request, Table: &SavedName{"shop", "items"}, Last: rows[len(rows)-1:]}, Table: table}
 	for part := range slices.Chunk(rows, 2) {
 		c.Parts = append(c.Parts, Part{Rows: len(part), Raw: []byte(strings.Join(part, ""))})
 	}
@@ -168,7 +168,7 @@ func TestLog(t *testing.T) {
 			if !ok || r.ID != "one" || r.Where["shop.items"] != "id > 5" || p.Request != "one" || p.Table != nil {
 				t.Fatal(r, p, ok)
 			}
-			p.Table, p.Most = &Table{"shop", "items"}, []string{"99"}
+			p.Table, p.Most = &SavedName{"shop", "items"}, []string{"99"}
 			must(t, l.Advance(ctx, p))
 			want := chunkAt(items(t), "one", 10, "x", "yy", "z")
 			snap := want.Snapshot
@@ -538,11 +538,11 @@ func TestAgain(t *testing.T) {
 	table := items(t)
 	must(t, l.Append(ctx, chunkAt(table, "one", 10, "k")))
 	_, stale, _ := l.Current()
-	if err := l.Again(ctx, "two", []Table{{"shop", "x"}}, false); !errors.Is(err, ErrEnded) {
+	if err := l.Again(ctx, "two", []SavedName{{"shop", "x"}}, false); !errors.Is(err, ErrEnded) {
 		t.Fatal(err)
 	}
-	must(t, l.Again(ctx, "one", []Table{{"shop", "x"}}, false))
-	must(t, l.Again(ctx, "one", []Table{{"shop", "ITEMS"}, {"shop", "x"}}, false))
+	must(t, l.Again(ctx, "one", []SavedName{{"shop", "x"}}, false))
+	must(t, l.Again(ctx, "one", []SavedName{{"shop", "ITEMS"}, {"shop", "x"}}, false))
 	if err := l.Advance(ctx, stale); !errors.Is(err, ErrEnded) {
 		t.Fatal(err)
 	}
@@ -572,7 +572,7 @@ func TestAgain(t *testing.T) {
 	// It is bounded.
 	must(t, l.Advance(ctx, Progress{Request: "one", Of: "all", Noted: 3}))
 	for n := range maxAgain + 1 {
-		must(t, l.Again(ctx, "one", []Table{{"shop", fmt.Sprint(n)}}, false))
+		must(t, l.Again(ctx, "one", []SavedName{{"shop", fmt.Sprint(n)}}, false))
 	}
 	if _, p, _ := l.Current(); p.Of != ofNothing || p.Again != nil {
 		t.Fatalf("%+v", p)

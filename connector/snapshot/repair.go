@@ -21,11 +21,11 @@ const MaxRepairBytes = 128 << 10
 // Repair limits a request to given rows of one table. Both lists hold full row
 // images. The request is canceled if they do not fit the table when it runs.
 type Repair struct {
-	Table   Table    `json:"table"`
-	Layout  string   `json:"layout"`            // [Layout] of the images
-	Keys    [][]byte `json:"keys,omitempty"`    // the rows with these keys are republished if they exist
-	Deletes [][]byte `json:"deletes,omitempty"` // published as deletes if no row has a byte-identical key
-	Reason  string   `json:"reason,omitempty"`  // for the header of its messages
+	Table   SavedName `json:"table"`
+	Layout  string    `json:"layout"`            // [Layout] of the images
+	Keys    [][]byte  `json:"keys,omitempty"`    // the rows with these keys are republished if they exist
+	Deletes [][]byte  `json:"deletes,omitempty"` // published as deletes if no row has a byte-identical key
+	Reason  string    `json:"reason,omitempty"`  // for the header of its messages
 
 	// Computed is the [event.Snapshot.Computed] of Deletes.
 	Computed map[string][]byte `json:"computed,omitempty"`

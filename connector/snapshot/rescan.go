@@ -17,15 +17,15 @@ const (
 // rescan records a call of [Log.Again] for as long as a cursor move can restore
 // progress from before it.
 type rescan struct {
-	Request string  `json:"request"`
-	Before  int64   `json:"before"` // number of the next chunk at the time
-	Tables  []Table `json:"tables"`
+	Request string      `json:"request"`
+	Before  int64       `json:"before"` // number of the next chunk at the time
+	Tables  []SavedName `json:"tables"`
 }
 
 // Again durably marks tables, or all tables, for a rescan by request id,
 // because they gained rows without row events. It returns ErrEnded if id is
 // neither first in the queue nor paused.
-func (l *Log) Again(ctx context.Context, id string, tables []Table, all bool) error {
+func (l *Log) Again(ctx context.Context, id string, tables []SavedName, all bool) error {
 	return l.change(ctx, func(v *view) error {
 		s := v.state
 		var p *Progress
@@ -57,14 +57,16 @@ func (l *Log) Again(ctx context.Context, id string, tables []Table, all bool) er
 }
 
 // add marks tables for a rescan and discards their progress.
-func (p *Progress) add(tables []Table) {
+func (p *Progress) add(tables []SavedName) {
 	p.Again = slices.Clone(p.Again)
 	for _, t := range tables {
 		if !slices.Contains(p.Again, t) {
 			p.Again = append(p.Again, t)
 		}
 		// The server may ignore case. If it does not, the other table restarts too.
-		matches := func(o Table) bool { return strings.EqualFold(o.Schema, t.Schema) && strings.EqualFold(o.Name, t.Name) }
+		matches := func(o SavedName) bool {
+			return strings.EqualFold(o.Schema, t.Schema) && strings.EqualFold(o.Table, t.Table)
+		}
 		p.Active = slices.Clone(p.Active)
 		for i, active := range slices.Backward(p.Active) {
 			if active.Table == t {

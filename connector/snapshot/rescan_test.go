@@ -18,14 +18,14 @@ func TestMoveRepeatsRescans(t *testing.T) {
 				}
 				must(t, s.Order(ctx, requestOf("s.*")))
 				must(t, s.Order(ctx, requestOf("s.next")))
-				must(t, s.Advance(ctx, Progress{Request: "s.*", Of: "settings", Upto: &Table{"s", "z"}}))
+				must(t, s.Advance(ctx, Progress{Request: "s.*", Of: "settings", Upto: &SavedName{"s", "z"}}))
 				s.add(10)
-				must(t, s.Again(ctx, "s.*", []Table{{"s", "moved"}}, kind == "all"))
+				must(t, s.Again(ctx, "s.*", []SavedName{{"s", "moved"}}, kind == "all"))
 				if kind == "saved by format 2" {
 					s.view.Load().Rescans = nil
 				}
 				s.add(20)
-				must(t, s.Advance(ctx, Progress{Request: "s.*", Of: "settings", Upto: &Table{"s", "z"}, Noted: 1})) // the rescan is done
+				must(t, s.Advance(ctx, Progress{Request: "s.*", Of: "settings", Upto: &SavedName{"s", "z"}, Noted: 1})) // the rescan is done
 				switch then {
 				case "ended":
 					must(t, s.Finish(ctx, "s.*"))
@@ -49,7 +49,7 @@ func TestMoveRepeatsRescans(t *testing.T) {
 func TestMoveKeepsTheRestartForOtherSettings(t *testing.T) {
 	s, ctx := newScene(t), t.Context()
 	must(t, s.Order(ctx, requestOf("s.*")))
-	must(t, s.Advance(ctx, Progress{Request: "s.*", Of: "old", Upto: &Table{"s", "z"}}))
+	must(t, s.Advance(ctx, Progress{Request: "s.*", Of: "old", Upto: &SavedName{"s", "z"}}))
 	s.add(10)
 	must(t, s.Advance(ctx, Progress{Request: "s.*", Of: "new"}))
 	must(t, s.Recount(ctx, "new"))
@@ -71,7 +71,7 @@ func TestPausedRequestKeepsProgressAndRescans(t *testing.T) {
 	s.restart()
 	s.add(20)
 	s.add(30)
-	must(t, s.Again(ctx, "s.one", []Table{{"s", "moved"}}, false))
+	must(t, s.Again(ctx, "s.one", []SavedName{{"s", "moved"}}, false))
 	s.restart()
 	must(t, s.Finish(ctx, "s.two"))
 	s.restart()

@@ -13,13 +13,14 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // rowReader returns a Reader of a table of these columns.
 func rowReader(t testing.TB, mariaDB bool, version string, columns ...ddl.Column) *Reader {
 	t.Helper()
 	def := &ddl.Table{Columns: columns}
-	table, err := Definition(ddl.Name{Schema: "s`1", Table: "t"}, def, schema.Options{MariaDB: mariaDB, Version: version}, schema.Logged{})
+	table, err := Definition(tablename.Name{Schema: "s`1", Table: "t"}, def, schema.Options{MariaDB: mariaDB, Version: version}, schema.Logged{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +241,7 @@ func TestSelect(t *testing.T) {
 	if _, err := NewReader(r.Table(), &ddl.Table{}); err == nil {
 		t.Error("a definition of another table is taken")
 	}
-	if _, err := Definition(ddl.Name{Schema: "s", Table: "t"}, &ddl.Table{Columns: []ddl.Column{{Name: "c", DataType: "hologram", SQLType: "hologram"}}}, schema.Options{}, schema.Logged{}); err == nil || !strings.Contains(err.Error(), "hologram") {
+	if _, err := Definition(tablename.Name{Schema: "s", Table: "t"}, &ddl.Table{Columns: []ddl.Column{{Name: "c", DataType: "hologram", SQLType: "hologram"}}}, schema.Options{}, schema.Logged{}); err == nil || !strings.Contains(err.Error(), "hologram") {
 		t.Errorf("an unknown type: %v", err)
 	}
 }
@@ -250,7 +251,7 @@ func TestVersioned(t *testing.T) {
 	def := &ddl.Table{Versioned: true, RowTimes: true, Columns: []ddl.Column{named("id", key(1, typeInt))}}
 	def.AddRowTimes()
 	for all, want := range map[bool]string{false: "`s`.`t`", true: "`s`.`t` FOR SYSTEM_TIME ALL"} {
-		table, err := Definition(ddl.Name{Schema: "s", Table: "t"}, def, schema.Options{MariaDB: true, Version: "11.8.1", AllVersions: all}, schema.Logged{Metadata: "FULL"})
+		table, err := Definition(tablename.Name{Schema: "s", Table: "t"}, def, schema.Options{MariaDB: true, Version: "11.8.1", AllVersions: all}, schema.Logged{Metadata: "FULL"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -268,7 +269,7 @@ func TestVersioned(t *testing.T) {
 func TestUnique(t *testing.T) {
 	def := &ddl.Table{Columns: []ddl.Column{named("a", typeInt), named("b", typeInt), named("c", typeInt)}}
 	for metadata, want := range map[string]string{"FULL": "[2 0]", "MINIMAL": "[]", "": "[]"} {
-		table, err := Definition(ddl.Name{Schema: "s", Table: "t"}, def, schema.Options{Version: "8.4.0"}, schema.Logged{Metadata: metadata, Unique: []string{"c", "a"}})
+		table, err := Definition(tablename.Name{Schema: "s", Table: "t"}, def, schema.Options{Version: "8.4.0"}, schema.Logged{Metadata: metadata, Unique: []string{"c", "a"}})
 		if err != nil || fmt.Sprint(table.Key) != want {
 			t.Errorf("%s: key %v (%v), want %s", metadata, table.Key, err, want)
 		}

@@ -255,7 +255,7 @@ func encodeChunk(buffer []byte, c *Chunk) ([]byte, error) {
 		return nil, err
 	}
 	if size += len(text) + binary.MaxVarintLen64; size > maxBody {
-		return nil, fmt.Errorf("a chunk of table %s.%s takes %d bytes, %d are allowed", c.Table.Schema, c.Table.Name, size, maxBody)
+		return nil, fmt.Errorf("a chunk of table %s takes %d bytes, %d are allowed", c.Table.FullName(), size, maxBody)
 	}
 	raw := slices.Grow(buffer[:0], size)
 	raw = binary.AppendUvarint(raw, uint64(len(text)))

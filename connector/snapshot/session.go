@@ -11,6 +11,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Conditions and virtual columns must be evaluated in the server's own time zone and
@@ -36,7 +37,7 @@ func (r *Reader) WithMode(sqlMode string) *Reader {
 	padded := strings.Contains(sqlMode, "PAD_CHAR_TO_FULL_LENGTH")
 	for i := range out.columns {
 		c := &out.columns[i]
-		name := Quote(c.Name)
+		name := tablename.Quote(c.Name)
 		switch {
 		case c.form == formNull:
 			continue
@@ -90,7 +91,7 @@ func (c *column) inUTC(f *Field) Field {
 
 // againstNeutral is [column.against] for a column with a neutral expression.
 func (c *column) againstNeutral(op, literal string) string {
-	name := Quote(c.Name)
+	name := tablename.Quote(c.Name)
 	var above, below string // the looser comparisons, without the column; "" if there is none
 	switch c.Type {
 	case event.TypeTimestamp2:

@@ -1,13 +1,13 @@
 package snapshot
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Request describes a requested snapshot.
@@ -46,22 +46,22 @@ const (
 	ReasonRepair  = "repair"           // likewise, with Request.Repair
 )
 
-// Table names a table.
-type Table struct {
+// SavedName is the stored form of a table's name. It converts to and from [tablename.Name].
+type SavedName struct {
 	Schema string `json:"schema"`
-	Name   string `json:"name"`
+	Table  string `json:"name"`
 }
 
 // Progress is the resume point of a request.
 type Progress struct {
-	Step    int64   `json:"step"`              // increases with each save; the highest wins
-	Request string  `json:"request,omitempty"` // ID of the active request, if any
-	Of      string  `json:"of,omitempty"`      // hash of the capture settings; a change restarts the snapshot
-	Done    int64   `json:"done,omitempty"`    // tables that were read to their end
-	Upto    *Table  `json:"upto,omitempty"`    // tables up to this name are finished, unless in Active or Again
-	Again   []Table `json:"again,omitempty"`   // tables to rescan, see [Log.Again]
-	Noted   int64   `json:"noted,omitempty"`   // how often Again was added to; set by the Log
-	Rows    int64   `json:"rows,omitempty"`    // rows delivered so far
+	Step    int64       `json:"step"`              // increases with each save; the highest wins
+	Request string      `json:"request,omitempty"` // ID of the active request, if any
+	Of      string      `json:"of,omitempty"`      // hash of the capture settings; a change restarts the snapshot
+	Done    int64       `json:"done,omitempty"`    // tables that were read to their end
+	Upto    *SavedName  `json:"upto,omitempty"`    // tables up to this name are finished, unless in Active or Again
+	Again   []SavedName `json:"again,omitempty"`   // tables to rescan, see [Log.Again]
+	Noted   int64       `json:"noted,omitempty"`   // how often Again was added to; set by the Log
+	Rows    int64       `json:"rows,omitempty"`    // rows delivered so far
 
 	// Superseded is the ordinal up to which updates in the stream may stand in for rows
 	// of the snapshot. A recipient that skips such an update lacks the row.
@@ -71,19 +71,19 @@ type Progress struct {
 	Captured []string        `json:"captured,omitempty"` // set on completion; see Ended
 
 	// Format 1 has these fields in place of Active. They are still resumed.
-	Table *Table   `json:"table,omitempty"`
-	Key   []string `json:"key,omitempty"`
-	Last  []string `json:"last,omitempty"`
-	Most  []string `json:"most,omitempty"`
+	Table *SavedName `json:"table,omitempty"`
+	Key   []string   `json:"key,omitempty"`
+	Last  []string   `json:"last,omitempty"`
+	Most  []string   `json:"most,omitempty"`
 }
 
 // TableProgress is the resume point of one table.
 type TableProgress struct {
-	Table  Table    `json:"table"`
-	Key    []string `json:"key,omitempty"`    // describes the key columns and their order
-	Ranges []Range  `json:"ranges"`           // the keys that remain to be read
-	Rows   int64    `json:"rows,omitempty"`   // rows delivered
-	Offset int      `json:"offset,omitempty"` // images of a Repair that are done, Deletes first
+	Table  SavedName `json:"table"`
+	Key    []string  `json:"key,omitempty"`    // describes the key columns and their order
+	Ranges []Range   `json:"ranges"`           // the keys that remain to be read
+	Rows   int64     `json:"rows,omitempty"`   // rows delivered
+	Offset int       `json:"offset,omitempty"` // images of a Repair that are done, Deletes first
 }
 
 // Range is the keys above Last, up to and including Most. Both are SQL literals,
@@ -94,8 +94,8 @@ type Range struct {
 }
 
 // Before reports whether t is read before o.
-func (t Table) Before(o Table) bool {
-	return cmp.Or(cmp.Compare(t.Schema, o.Schema), cmp.Compare(t.Name, o.Name)) < 0
+func (t SavedName) Before(o SavedName) bool {
+	return tablename.Compare(tablename.Name(t), tablename.Name(o)) < 0
 }
 
 // Begun reports whether the request has made any progress.

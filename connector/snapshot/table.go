@@ -8,12 +8,13 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Definition returns the table that stream events use under this definition;
 // see [schema.Present]. n must use the source's spelling, and the definition
 // must come from information_schema.
-func Definition(n ddl.Name, def *ddl.Table, o schema.Options, log schema.Logged) (*event.Table, error) {
+func Definition(n tablename.Name, def *ddl.Table, o schema.Options, log schema.Logged) (*event.Table, error) {
 	return schema.Present(n, def, o, log)
 }
 
@@ -79,7 +80,7 @@ func NewReader(t *event.Table, def *ddl.Table) (*Reader, error) {
 		c.Column = &t.Columns[i]
 		k := slices.IndexFunc(def.Columns, func(k ddl.Column) bool { return k.Name == c.Name && k.Hidden == "" })
 		if k < 0 {
-			return nil, fmt.Errorf("table %s.%s: column %q is not in the definition", t.Schema, t.Name, c.Name)
+			return nil, fmt.Errorf("table %s: column %q is not in the definition", t.FullName(), c.Name)
 		}
 		c.plan(&def.Columns[k])
 	}
@@ -88,7 +89,7 @@ func NewReader(t *event.Table, def *ddl.Table) (*Reader, error) {
 
 // plan chooses the SELECT expression.
 func (c *column) plan(k *ddl.Column) {
-	name := Quote(c.Name)
+	name := tablename.Quote(c.Name)
 	c.sql = name
 	switch c.Type {
 	case event.TypeTiny, event.TypeShort, event.TypeInt24, event.TypeLong, event.TypeLongLong:
@@ -160,12 +161,9 @@ func (r *Reader) Select() []string {
 
 // From returns the table reference for the FROM clause.
 func (r *Reader) From() string {
-	from := Quote(r.table.Schema) + "." + Quote(r.table.Name)
+	from := r.table.TableName().Quoted()
 	if r.def.Versioned && r.table.RowEnd == 0 {
 		from += " FOR SYSTEM_TIME ALL" // its rows are shown as they are stored
 	}
 	return from
 }
-
-// Quote quotes an SQL identifier.
-func Quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // AddedSink is a sink that has never run, in a destination that has. It does not get the
@@ -29,7 +30,7 @@ type sinkRules struct {
 
 // publishesRows is false for an outbox, whose rule names the columns that it publishes.
 func (r sinkRules) publishesRows(t *event.Table) bool {
-	return r.selection.Publishes(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}) && !r.IsOutbox(t)
+	return r.selection.Publishes(t.Ref()) && !r.IsOutbox(t)
 }
 
 // Check returns a stop if the sink would publish a column that all other sinks with that table
@@ -56,7 +57,7 @@ func (a AddedSink) Check(ctx context.Context, source Source, maxTables int) erro
 				peers = append(peers, other.Program)
 			}
 		}
-		found.add(connector.TableName{Schema: t.Schema, Table: t.Name}, added.Unnamed(t, peers), maxTables)
+		found.add(tablename.Ref{Name: t.TableName()}, added.Unnamed(t, peers), maxTables)
 	})
 	if err != nil || len(found.columns) == 0 {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A default can change under a sink that has published: with a release, or with an edit of the
@@ -151,13 +152,13 @@ func Keeping(s *config.Sink, changes ...DefaultChange) *config.Sink {
 
 // Stop returns the error for the tables whose messages would change, or nil without any.
 // publisher names the sink or the destination.
-func (c DefaultChange) Stop(publisher string, tables []connector.TableName) error {
+func (c DefaultChange) Stop(publisher string, tables []tablename.Ref) error {
 	if len(tables) == 0 {
 		return nil
 	}
 	var names []string
 	for _, t := range tables[:min(len(tables), MaxNamedTables)] {
-		names = append(names, t.Schema+"."+t.Table)
+		names = append(names, t.String())
 	}
 	if more := len(tables) - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
@@ -188,10 +189,10 @@ func CheckDefaultChanges(ctx context.Context, source Source, cfg *config.Config,
 		if err != nil {
 			continue // the file could not have that line either
 		}
-		var affected []connector.TableName
+		var affected []tablename.Ref
 		err = source.Describe(ctx, tables, func(t connector.Description) {
 			if t.Err != nil || c.messagesDiffer(ctx, kept, now, t.Definition) {
-				affected = append(affected, t.TableName)
+				affected = append(affected, t.Ref)
 			}
 		})
 		if err != nil {
@@ -203,11 +204,11 @@ func CheckDefaultChanges(ctx context.Context, source Source, cfg *config.Config,
 }
 
 // tablesInUsedTopics returns those of a sink's tables that a previewer routes to a topic that the sink has used.
-func tablesInUsedTopics(ctx context.Context, source Source, d *config.Destination, s *config.Sink, saved *bridge.State, previewer *encode.Previewer) ([]connector.TableName, error) {
+func tablesInUsedTopics(ctx context.Context, source Source, d *config.Destination, s *config.Sink, saved *bridge.State, previewer *encode.Previewer) ([]tablename.Ref, error) {
 	tables, err := source.Tables(ctx, math.MaxInt32)
 	published := MatchTables(PublishedTables(d, s))
-	return slices.DeleteFunc(tables, func(t connector.TableName) bool {
-		to, _ := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
+	return slices.DeleteFunc(tables, func(t tablename.Ref) bool {
+		to, _ := previewer.Preview(ctx, &event.Event{Table: event.TableOf(t)}, nil)
 		return !published(t) || !saved.HasUsed(to.Topic)
 	}), err
 }

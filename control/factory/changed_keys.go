@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // An edit of the file can give rows other keys in the same topic. With bigint.unsigned.handling.mode:
@@ -39,7 +40,7 @@ func ChangedKeys(ctx context.Context, source Source, cfg *config.Config, d *conf
 		return nil, err
 	}
 	wasPublished := SavedSelection(last, nil).Matches
-	tables = slices.DeleteFunc(tables, func(t connector.TableName) bool { return !wasPublished(t) })
+	tables = slices.DeleteFunc(tables, func(t tablename.Ref) bool { return !wasPublished(t) })
 	if len(tables) == 0 {
 		return nil, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 )
 
@@ -38,17 +39,17 @@ func newCatalog(t *testing.T) (c catalog) {
 	return c
 }
 
-func (c catalog) Tables(context.Context, int) (names []connector.TableName, _ error) {
+func (c catalog) Tables(context.Context, int) (names []tablename.Ref, _ error) {
 	for _, t := range c.tables {
-		names = append(names, connector.TableName{Schema: t.Schema, Table: t.Name})
+		names = append(names, tablename.Ref{Schema: t.Schema, Table: t.Name})
 	}
 	return names, nil
 }
 
-func (c catalog) Describe(_ context.Context, tables []connector.TableName, visit func(connector.Description)) error {
+func (c catalog) Describe(_ context.Context, tables []tablename.Ref, visit func(connector.Description)) error {
 	for _, t := range c.tables {
-		if name := (connector.TableName{Schema: t.Schema, Table: t.Name}); slices.Contains(tables, name) {
-			visit(connector.Description{TableName: name, Definition: t})
+		if name := (tablename.Ref{Schema: t.Schema, Table: t.Name}); slices.Contains(tables, name) {
+			visit(connector.Description{Ref: name, Definition: t})
 		}
 	}
 	return nil

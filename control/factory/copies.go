@@ -9,10 +9,10 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // FollowedRules returns the patterns of all rules of a destination and its sinks that follow renames and copies.
@@ -51,7 +51,7 @@ func HasRowRules(d *config.Destination) bool {
 // Selection knows which tables a sink publishes, by their names and by the lineage as of the
 // newest known statement. It is safe for concurrent use.
 type Selection struct {
-	Matches func(connector.TableName) bool // the patterns select the table
+	Matches func(tablename.Ref) bool // the patterns select the table
 
 	history    *schema.History // nil if nothing is held back
 	exclusions transform.Exclusions
@@ -84,13 +84,13 @@ func SameSelection(r *bridge.Recipe, d *config.Destination, s *config.Sink) bool
 
 // Released returns nil unless a sink has an entry with inherit: false that saved output settings lack. Its
 // result reports whether that ends a rule which a table inherited. The history must be loaded, or nil.
-func Released(r *bridge.Recipe, d *config.Destination, s *config.Sink) func(connector.TableName, *schema.History) bool {
+func Released(r *bridge.Recipe, d *config.Destination, s *config.Sink) func(tablename.Ref, *schema.History) bool {
 	releases := transform.NewReleases(r.Rules, rules(d, s))
 	if releases == nil {
 		return nil
 	}
-	return func(name connector.TableName, history *schema.History) bool {
-		return history != nil && releases.Has(&event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless, Lineage: history.Lineage(Folded(name))})
+	return func(name tablename.Ref, history *schema.History) bool {
+		return history != nil && releases.Has(&event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless, Lineage: history.Lineage(name.Folded())})
 	}
 }
 
@@ -105,12 +105,12 @@ func newSelection(captured, own []string, filters transform.Rules, history *sche
 }
 
 // Publishes reports whether the patterns select a table, and it is not held back.
-func (s *Selection) Publishes(name connector.TableName) bool {
+func (s *Selection) Publishes(name tablename.Ref) bool {
 	return s.Matches(name) && s.Hold(name, nil) == nil
 }
 
 // Hold returns why a table is held back, or nil. columns are used if the history lacks the definition.
-func (s *Selection) Hold(name connector.TableName, columns []string) *transform.Hold {
+func (s *Selection) Hold(name tablename.Ref, columns []string) *transform.Hold {
 	if s.history == nil {
 		return nil
 	}
@@ -126,15 +126,15 @@ func (s *Selection) HoldAt(t *event.Table) *transform.Hold {
 }
 
 // NewlyFiltered is [transform.Program.NewlyFiltered].
-func (s *Selection) NewlyFiltered(name connector.TableName) *transform.Hold {
+func (s *Selection) NewlyFiltered(name tablename.Ref) *transform.Hold {
 	if s.history == nil {
 		return nil
 	}
 	return s.filters.NewlyFiltered(s.outline(name, nil))
 }
 
-func (s *Selection) outline(name connector.TableName, columns []string) *event.Table {
-	n := Folded(name)
+func (s *Selection) outline(name tablename.Ref, columns []string) *event.Table {
+	n := name.Folded()
 	t := &event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless, Lineage: s.history.Lineage(n)}
 	if known, _ := s.history.Latest(n); known != nil {
 		columns = known
@@ -146,13 +146,13 @@ func (s *Selection) outline(name connector.TableName, columns []string) *event.T
 }
 
 // Copies returns the selected tables that may be held back.
-func (s *Selection) Copies() (names []connector.TableName) {
+func (s *Selection) Copies() (names []tablename.Ref) {
 	if s.history == nil {
 		return nil
 	}
 	for _, n := range s.history.Copies() {
 		// The history has the names of a caseless source in lower case.
-		name := connector.TableName{Schema: n.Schema, Table: n.Table, Caseless: n.String() == strings.ToLower(n.String())}
+		name := n.WithCaseless(n.String() == strings.ToLower(n.String()))
 		if s.Matches(name) {
 			names = append(names, name)
 		}
@@ -162,30 +162,25 @@ func (s *Selection) Copies() (names []connector.TableName) {
 
 // UndefinedCopies asks the source for the columns of the copies whose definitions the history
 // lacks, as after an ALTER with schema: log. The history must be loaded, or nil.
-func UndefinedCopies(ctx context.Context, source Source, history *schema.History) (map[ddl.Name][]string, error) {
+func UndefinedCopies(ctx context.Context, source Source, history *schema.History) (map[tablename.Name][]string, error) {
 	if history == nil {
 		return nil, nil
 	}
-	var undefined []connector.TableName
+	var undefined []tablename.Ref
 	for _, n := range history.Copies() {
 		if known, _ := history.Latest(n); known == nil {
-			undefined = append(undefined, connector.TableName{Schema: n.Schema, Table: n.Table})
+			undefined = append(undefined, tablename.Ref{Name: n})
 		}
 	}
 	if len(undefined) == 0 {
 		return nil, nil
 	}
-	columns := map[ddl.Name][]string{}
+	columns := map[tablename.Name][]string{}
 	err := source.Outlines(ctx, undefined, func(o connector.Outline) {
-		n := Folded(connector.TableName{Schema: o.Table.Schema, Table: o.Table.Name, Caseless: o.Table.Caseless})
+		n := o.Table.Ref().Folded()
 		for i := range o.Table.Columns {
 			columns[n] = append(columns[n], o.Table.Columns[i].Name)
 		}
 	})
 	return columns, err
-}
-
-// Folded returns a table's name as the schema history has it.
-func Folded(name connector.TableName) ddl.Name {
-	return ddl.Server{Caseless: name.Caseless}.Fold(ddl.Name{Schema: name.Schema, Table: name.Table})
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -37,13 +37,13 @@ type Source interface {
 	CheckPosition(context.Context, event.Position) (reachable bool, err error)
 
 	// The current tables.
-	Tables(ctx context.Context, most int) ([]connector.TableName, error)
+	Tables(ctx context.Context, most int) ([]tablename.Ref, error)
 	CapturedTables(context.Context) ([]connector.CapturedTable, error)
-	Outlines(context.Context, []connector.TableName, func(connector.Outline)) error
-	Describe(context.Context, []connector.TableName, func(connector.Description)) error
-	DeclaredPeriods(context.Context) ([]connector.TableName, error)
-	UnloggedColumns(context.Context, []connector.TableName) (map[event.Name][]string, error)
-	TablesWithRows(context.Context, []ddl.Name) ([]ddl.Name, error)
+	Outlines(context.Context, []tablename.Ref, func(connector.Outline)) error
+	Describe(context.Context, []tablename.Ref, func(connector.Description)) error
+	DeclaredPeriods(context.Context) ([]tablename.Ref, error)
+	UnloggedColumns(context.Context, []tablename.Ref) (map[tablename.Name][]string, error)
+	TablesWithRows(context.Context, []tablename.Name) ([]tablename.Name, error)
 	Missing(ctx context.Context, patterns []string) (absent map[string]bool, err error)
 	Unmet(ctx context.Context, lists ...[]string) (patterns []string, err error)
 	CheckTables(ctx context.Context, patterns []string) error
@@ -60,7 +60,7 @@ type Source interface {
 	SawFullImage() bool
 	RowImage(context.Context) (image, fix string, err error)
 	RequireSelectOnAll(ctx context.Context, database string) error
-	Unreadable(context.Context, []connector.TableName) ([]connector.UnreadableTable, error)
+	Unreadable(context.Context, []tablename.Ref) ([]connector.UnreadableTable, error)
 }
 
 // Drivers replace the outside world, so that a simulation can run the real engine

@@ -8,8 +8,8 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Exposure describes unprotected columns that may hold protected values, a column
@@ -49,7 +49,7 @@ type ExposureSearch struct{ scopes []exposureScope }
 
 type exposureScope struct {
 	sink       string
-	publishes  func(connector.TableName) bool
+	publishes  func(tablename.Ref) bool
 	exclusions transform.Exclusions
 	*transform.Exposures
 }
@@ -75,22 +75,22 @@ func NewExposureSearch(cfg *config.Config, d *config.Destination) *ExposureSearc
 
 // Run examines the given tables and databases, or without any all captured tables. Its result
 // also covers the tables of earlier runs. After an error, the next run must examine all.
-func (x *ExposureSearch) Run(ctx context.Context, source Source, tables []connector.TableName) (found []Exposure, err error) {
+func (x *ExposureSearch) Run(ctx context.Context, source Source, tables []tablename.Ref) (found []Exposure, err error) {
 	if len(x.scopes) == 0 {
 		return nil, nil
 	}
-	changed := map[event.Name]bool{}
+	changed := map[tablename.Name]bool{}
 	for _, t := range tables {
-		changed[event.Name{Schema: t.Schema, Name: t.Table}] = true
+		changed[t.Name] = true
 	}
 	for _, s := range x.scopes {
-		s.Forget(func(n event.Name) bool {
-			return len(tables) == 0 || changed[n] || changed[event.Name{Schema: n.Schema}]
+		s.Forget(func(n tablename.Name) bool {
+			return len(tables) == 0 || changed[n] || changed[tablename.Name{Schema: n.Schema}]
 		})
 	}
 	err = source.Outlines(ctx, tables, func(o connector.Outline) {
 		for _, s := range x.scopes {
-			selected := s.publishes(connector.TableName{Schema: o.Table.Schema, Table: o.Table.Name, Caseless: o.Table.Caseless})
+			selected := s.publishes(o.Table.Ref())
 			s.Add(o.Table, selected && s.exclusions.Hold(o.Table) == nil)
 		}
 	})

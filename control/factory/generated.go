@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // MaxNamedTables bounds the tables that the error of a stop names.
@@ -34,7 +35,7 @@ func UndecidedColumns(ctx context.Context, source Source, d *config.Destination,
 	published := MatchTables(PublishedTables(d, s), earlier.Tables, strings.FieldsFunc(earlier.Filter, func(r rune) bool { return r == ',' }))
 	var ofSink, ofDestination undecided
 	err = source.Outlines(ctx, nil, func(o connector.Outline) {
-		t := connector.TableName{Schema: o.Table.Schema, Table: o.Table.Name, Caseless: o.Table.Caseless}
+		t := o.Table.Ref()
 		if published(t) {
 			sinkColumns, destinationColumns := now.Undecided(before, o.Table)
 			ofSink.add(t, sinkColumns, maxTables)
@@ -53,16 +54,16 @@ func UndecidedColumns(ctx context.Context, source Source, d *config.Destination,
 // undecided collects generated columns, and the entries that decide about them.
 type undecided struct{ columns, keep, exclude []string }
 
-func (u *undecided) add(t connector.TableName, columns []string, maxTables int) {
+func (u *undecided) add(t tablename.Ref, columns []string, maxTables int) {
 	if len(columns) == 0 || len(u.keep) == maxTables {
 		return
 	}
 	var quoted []string
 	for _, column := range columns {
-		u.columns = append(u.columns, t.Schema+"."+t.Table+"."+column)
+		u.columns = append(u.columns, t.String()+"."+column)
 		quoted = append(quoted, singleQuoted(column))
 	}
-	table, list := singleQuoted(tablefilter.Literal(t.Schema, t.Table)), strings.Join(quoted, ", ")
+	table, list := singleQuoted(tablefilter.Literal(t.Name)), strings.Join(quoted, ", ")
 	u.keep = append(u.keep, fmt.Sprintf("{table: %s, keep: [%s]}", table, list))
 	// Rows in the backlog may be older than the column.
 	u.exclude = append(u.exclude, fmt.Sprintf("{table: %s, exclude: [%s], if_exists: true}", table, list))

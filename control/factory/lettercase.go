@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // CaseMiss is a protective pattern that applies to a table although their letter
@@ -32,7 +33,7 @@ type CaseWatch struct {
 	mu       sync.Mutex
 	line     func(key string) int
 	watched  []watchedPatterns
-	tables   map[[2]string]bool
+	tables   map[tablename.Name]bool
 	reported map[[2]string]bool // by key and pattern
 }
 
@@ -45,7 +46,7 @@ type watchedPatterns struct {
 
 // NewCaseWatch returns a watch whose Table method suits [SourceState.OnTable].
 func NewCaseWatch(cfg *config.Config, d *config.Destination, report func(CaseMiss)) *CaseWatch {
-	w := &CaseWatch{report: report, tables: map[[2]string]bool{}, reported: map[[2]string]bool{}}
+	w := &CaseWatch{report: report, tables: map[tablename.Name]bool{}, reported: map[[2]string]bool{}}
 	w.Follow(cfg, d)
 	return w
 }
@@ -56,7 +57,7 @@ func (w *CaseWatch) Follow(cfg *config.Config, d *config.Destination) {
 	defer w.mu.Unlock()
 	w.line, w.watched = DestinationLines(cfg, d), protectivePatterns(d)
 	for name := range w.tables {
-		w.compare(name[0], name[1])
+		w.compare(name)
 	}
 }
 
@@ -64,25 +65,25 @@ func (w *CaseWatch) Follow(cfg *config.Config, d *config.Destination) {
 func (w *CaseWatch) Table(schema, table string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	name := [2]string{schema, table}
+	name := tablename.Name{Schema: schema, Table: table}
 	if w.tables[name] {
 		return
 	}
 	if len(w.tables) < maxWatchedTables {
 		w.tables[name] = true
 	}
-	w.compare(schema, table)
+	w.compare(name)
 }
 
-func (w *CaseWatch) compare(schema, table string) {
+func (w *CaseWatch) compare(name tablename.Name) {
 	for _, p := range w.watched {
-		pattern := tablefilter.CaseMiss(p.filter, schema, table)
+		pattern := tablefilter.CaseMiss(p.filter, name)
 		id := [2]string{p.key, pattern}
-		if pattern == "" || w.reported[id] || slices.ContainsFunc(p.within, func(f *tablefilter.Filter) bool { return !f.Match(schema, table) }) {
+		if pattern == "" || w.reported[id] || slices.ContainsFunc(p.within, func(f *tablefilter.Filter) bool { return !f.MatchName(name) }) {
 			continue
 		}
 		w.reported[id] = true
-		w.report(CaseMiss{Key: p.key, Line: w.line(p.key), Pattern: pattern, Table: schema + "." + table})
+		w.report(CaseMiss{Key: p.key, Line: w.line(p.key), Pattern: pattern, Table: name.String()})
 	}
 }
 

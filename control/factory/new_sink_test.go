@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // withFileSinks returns a destination of the database shop, with a sink for each line of keys.
@@ -30,7 +31,7 @@ func withFileSinks(t *testing.T, keys ...string) *config.Destination {
 // usersOutline is a source with the table shop.users.
 type usersOutline struct{ Source }
 
-func (usersOutline) Outlines(_ context.Context, _ []connector.TableName, visit func(connector.Outline)) error {
+func (usersOutline) Outlines(_ context.Context, _ []tablename.Ref, visit func(connector.Outline)) error {
 	visit(connector.Outline{Table: &event.Table{Schema: "shop", Name: "users", Columns: []event.Column{{Name: "id"}, {Name: "password"}}}})
 	return nil
 }

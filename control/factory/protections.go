@@ -3,7 +3,6 @@ package factory
 import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -23,7 +22,7 @@ func Protections(cfg *config.Config, d *config.Destination, s *config.Sink) []*t
 		exclusions = transform.NewExclusions(d.Tables, s.Tables)
 	}
 	all, _ := transform.Protections(r, written, d.Tables, func(t *event.Table) bool { // an invalid rule has an error of its own
-		return takes(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}) && exclusions.Hold(t) == nil
+		return takes(t.Ref()) && exclusions.Hold(t) == nil
 	})
 	return all
 }

@@ -57,8 +57,8 @@ func (c RuleChange) Revealed(ctx context.Context, source Source, found func(tabl
 	return source.Outlines(ctx, nil, func(o connector.Outline) {
 		t := o.Table
 		columns := after.Revealed(before, t)
-		if len(columns) > 0 && publishes(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}) {
-			found(t.Schema+"."+t.Name, columns)
+		if len(columns) > 0 && publishes(t.Ref()) {
+			found(t.FullName(), columns)
 		}
 	})
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/file"
 	"github.com/binlogmq/binlogmq/sink/kafka"
@@ -56,7 +56,7 @@ type SinkEnv struct {
 	Statements func() int64
 
 	// TablesOf returns the tables that the sink publishes to a topic, or nil if they are unknown. It may be nil.
-	TablesOf func(ctx context.Context, topic string) []connector.TableName
+	TablesOf func(ctx context.Context, topic string) []tablename.Ref
 
 	listTopics func(context.Context) ([]string, error) // see pulsar.Options
 }
@@ -106,7 +106,7 @@ func (env SinkEnv) recordForTopic(ctx context.Context, d event.Drift) error {
 	}
 	if env.TablesOf != nil {
 		for _, t := range env.TablesOf(ctx, d.Topic) {
-			d.Tables = append(d.Tables, event.Drift{Schema: t.Schema, Table: t.Table, Caseless: t.Caseless, Cause: d.Cause, Detail: d.Detail})
+			d.Tables = append(d.Tables, event.NewDrift(t, d.Cause, d.Detail))
 		}
 	}
 	env.Drift.Record(d)

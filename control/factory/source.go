@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -126,28 +127,28 @@ func Versioned(r *bridge.Recipe) string {
 
 // MatchTables returns a test for the tables that every list of validated patterns
 // includes.
-func MatchTables(lists ...[]string) func(connector.TableName) bool {
+func MatchTables(lists ...[]string) func(tablename.Ref) bool {
 	var filters []*tablefilter.Filter
 	for _, patterns := range lists {
 		if f, err := tablefilter.New(patterns); err == nil {
 			filters = append(filters, f)
 		}
 	}
-	return func(t connector.TableName) bool {
-		return !slices.ContainsFunc(filters, func(f *tablefilter.Filter) bool { return !f.For(t.Caseless).Match(t.Schema, t.Table) })
+	return func(t tablename.Ref) bool {
+		return !slices.ContainsFunc(filters, func(f *tablefilter.Filter) bool { return !f.MatchRef(t) })
 	}
 }
 
 // UnlistedTables is [tablefilter.Unlisted] for a listing of the source.
-func UnlistedTables(listed []connector.TableName, lists ...[]string) (unlisted []connector.TableName) {
-	var names []tablefilter.Names
+func UnlistedTables(listed []tablename.Ref, lists ...[]string) (unlisted []tablename.Ref) {
+	var names []tablename.Name
 	caseless := false
 	for _, t := range listed {
-		names = append(names, tablefilter.Names{Schema: t.Schema, Table: t.Table})
+		names = append(names, t.Name)
 		caseless = t.Caseless
 	}
 	for _, n := range tablefilter.Unlisted(names, lists...) {
-		unlisted = append(unlisted, connector.TableName{Schema: n.Schema, Table: n.Table, Caseless: caseless})
+		unlisted = append(unlisted, n.WithCaseless(caseless))
 	}
 	return unlisted
 }

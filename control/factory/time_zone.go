@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // On a server at +08:00, a TIMESTAMP and a DATETIME that SELECT shows as 08:00 arrive as 00:00 and
@@ -72,7 +73,7 @@ func RequireTimeZone(ctx context.Context, source Source, zone connector.Zone, d 
 		return err
 	}
 	published := MatchTables(PublishedTables(d, s))
-	tables = slices.DeleteFunc(tables, func(t connector.TableName) bool { return !published(t) })
+	tables = slices.DeleteFunc(tables, func(t tablename.Ref) bool { return !published(t) })
 	var example string
 	err = source.Describe(ctx, tables, func(t connector.Description) {
 		isShifted := func(c event.Column) bool {
@@ -80,7 +81,7 @@ func RequireTimeZone(ctx context.Context, source Source, zone connector.Zone, d 
 		}
 		// A table whose columns are unknown may have one.
 		if t.Err != nil || slices.ContainsFunc(t.Definition.Columns, isShifted) {
-			example = cmp.Or(example, t.Schema+"."+t.Table)
+			example = cmp.Or(example, t.String())
 		}
 	})
 	if err != nil || example == "" {

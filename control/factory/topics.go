@@ -49,7 +49,7 @@ func listTopics(ctx context.Context, cfg *config.Config, d *config.Destination, 
 	}
 	published := MatchTables(PublishedTables(d, s))
 	for _, t := range tables {
-		to, err := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
+		to, err := previewer.Preview(ctx, &event.Event{Table: event.TableOf(t)}, nil)
 		if err != nil || !published(t) { // the table's first change reports the error
 			continue
 		}

@@ -4,8 +4,8 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Migration tools copy a whole table into a work table, such as _orders_new. No sink publishes
@@ -24,15 +24,19 @@ func PublishedTables(d *config.Destination, s *config.Sink) []string {
 }
 
 // OmittedCopies matches the tables that a sink leaves out only because they are named like work tables.
-func OmittedCopies(d *config.Destination, s *config.Sink) func(connector.TableName) bool {
+func OmittedCopies(d *config.Destination, s *config.Sink) func(tablename.Ref) bool {
 	omits := s.Mirror || s.Compatibility == config.CompatibleNone
 	copies := tablefilter.NewCopies(s.Tables, d.Tables)
-	return func(t connector.TableName) bool { return omits && copies.Has(t.Schema, t.Table, t.Caseless) }
+	return func(t tablename.Ref) bool {
+		return omits && copies.Has(t)
+	}
 }
 
 // SavedCopies is like [OmittedCopies] for a sink's last run, which had the output settings r.
-func SavedCopies(saved *bridge.State, r *bridge.Recipe) func(connector.TableName) bool {
+func SavedCopies(saved *bridge.State, r *bridge.Recipe) func(tablename.Ref) bool {
 	omitted := saved != nil && saved.Safeguards.All.Has(codec.NoWorkTables)
 	copies := tablefilter.NewCopies(tablefilter.SplitFilter(r.Filter), r.Tables)
-	return func(t connector.TableName) bool { return omitted && copies.Has(t.Schema, t.Table, t.Caseless) }
+	return func(t tablename.Ref) bool {
+		return omitted && copies.Has(t)
+	}
 }

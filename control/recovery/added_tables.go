@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Addition is a set of tables that were added to sinks since their last run, and need a snapshot.
@@ -63,8 +63,8 @@ func (p *planner) addedTo(s *subscription, sink *config.Sink) (added []string) {
 	now := factory.NewSelection(d, sink, p.facts.History)
 	wants := factory.MatchTables(d.Snapshot.Tables, state.WithoutOutboxes(sink))
 	released := factory.Released(s.Recipe, d, sink)
-	isDue := func(t connector.TableName) bool {
-		columns := p.facts.Columns[factory.Folded(t)]
+	isDue := func(t tablename.Ref) bool {
+		columns := p.facts.Columns[t.Folded()]
 		if now.Hold(t, columns) != nil {
 			return false
 		}
@@ -78,7 +78,7 @@ func (p *planner) addedTo(s *subscription, sink *config.Sink) (added []string) {
 	named := factory.UnlistedTables(*p.facts.Tables, d.Tables, sink.Tables, d.Snapshot.Tables)
 	for _, t := range slices.Concat(*p.facts.Tables, named) {
 		if now.Matches(t) && wants(t) && isDue(t) {
-			added = append(added, tablefilter.Literal(t.Schema, t.Table))
+			added = append(added, tablefilter.Literal(t.Name))
 		}
 	}
 	return added

@@ -6,12 +6,11 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -44,12 +43,12 @@ type Facts struct {
 
 	End, Earliest *event.Position // empty if the source could not be asked
 	Start         *event.Cursor
-	Tables        *[]connector.TableName // that are captured
-	History       *schema.History        // has their lineage; may be nil
-	Columns       map[ddl.Name][]string  // of the copies among them that History does not define
-	Positions     map[string]error       // why reading cannot resume, by client ID
-	Answers       map[Question]error     // nil for "all is well"
-	Predecessor   *Predecessor           // if that is the answer to Preceded
+	Tables        *[]tablename.Ref            // that are captured
+	History       *schema.History             // has their lineage; may be nil
+	Columns       map[tablename.Name][]string // of the copies among them that History does not define
+	Positions     map[string]error            // why reading cannot resume, by client ID
+	Answers       map[Question]error          // nil for "all is well"
+	Predecessor   *Predecessor                // if that is the answer to Preceded
 	Counted       *Counted
 	Translated    map[Question]event.Position // on the current server, of cursors without GTIDs
 	Rival         *event.Position             // the end of the binlog of a server that has diverged

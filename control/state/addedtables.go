@@ -9,11 +9,11 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -127,7 +127,7 @@ func LastRecipe(saved *bridge.State) *bridge.Recipe {
 // AwaitedTables matches the tables of the snapshots that a sink has yet to publish. It ignores those
 // that are older than the sink's saved settings, because their rows may have gone elsewhere.
 // It only reads the store.
-func (d *Destination) AwaitedTables(ctx context.Context, s *config.Sink, saved *bridge.State) (func(connector.TableName) bool, error) {
+func (d *Destination) AwaitedTables(ctx context.Context, s *config.Sink, saved *bridge.State) (func(tablename.Ref) bool, error) {
 	log := NewSnapshotLog(d.Store, d.Config.Name)
 	if err := log.Load(ctx); err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (d *Destination) AwaitedTables(ctx context.Context, s *config.Sink, saved *
 			requests = append(requests, e.Request)
 		}
 	}
-	type matcher = func(connector.TableName) bool
+	type matcher = func(tablename.Ref) bool
 	var all []matcher
 	for _, r := range requests {
 		patterns, reaches := r.TablesFor(id.Client)
@@ -152,15 +152,15 @@ func (d *Destination) AwaitedTables(ctx context.Context, s *config.Sink, saved *
 			all = append(all, factory.MatchTables(r.Tables, patterns))
 		}
 	}
-	return func(t connector.TableName) bool {
+	return func(t tablename.Ref) bool {
 		return slices.ContainsFunc(all, func(reads matcher) bool { return reads(t) })
 	}, nil
 }
 
 // Patterns returns a pattern for each table.
-func Patterns(tables []connector.TableName) (patterns []string) {
+func Patterns(tables []tablename.Ref) (patterns []string) {
 	for _, t := range tables {
-		patterns = append(patterns, tablefilter.Literal(t.Schema, t.Table))
+		patterns = append(patterns, tablefilter.Literal(t.Name))
 	}
 	return patterns
 }

@@ -6,15 +6,15 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Access is the part of a connector that knows the account's privileges.
 type Access interface {
-	Unreadable(ctx context.Context, known []connector.TableName) ([]connector.UnreadableTable, error)
+	Unreadable(ctx context.Context, known []tablename.Ref) ([]connector.UnreadableTable, error)
 }
 
 // FindDenied returns the tables of a sink that the account cannot read, or whose ancestor it
@@ -23,9 +23,9 @@ func (l *DriftLog) FindDenied(ctx context.Context, source Access, d *config.Dest
 	for _, patterns := range [][]string{d.Tables, s.Tables} {
 		seen = slices.Concat(seen, namedTables(s.Name, patterns))
 	}
-	var known []connector.TableName
+	var known []tablename.Ref
 	for _, t := range read(l, func() []drift.SinkTable { return l.ledger.MayExist(s.Name, seen) }) {
-		known = append(known, connector.TableName{Schema: t.Schema, Table: t.Table})
+		known = append(known, tablename.Ref{Name: t.TableName()})
 	}
 	unreadable, err := source.Unreadable(ctx, known)
 	published, denied := factory.MatchTables(factory.PublishedTables(d, s), WithoutOutboxes(s)), map[drift.SinkTable]drift.Denial{}
@@ -34,12 +34,12 @@ func (l *DriftLog) FindDenied(ctx context.Context, source Access, d *config.Dest
 		if u.Ancestor != "" {
 			denial.Problem, denial.Parent = "a cascade could pass unseen through "+u.Ancestor+", which the source's account cannot read", true
 		}
-		if u.Ancestor == (ddl.Name{Schema: u.Schema, Table: u.Table}).String() {
+		if u.Ancestor == u.Name.String() {
 			denial.Problem = "column grants hide its foreign keys, so only an audit finds what a cascade has changed"
 			denial.OwnKeys = true
 		}
-		if published(u.TableName) {
-			denied[drift.SinkTable{Sink: s.Name, Schema: u.Schema, Table: u.Table}] = denial
+		if published(u.Ref) {
+			denied[drift.TableOf(s.Name, u.Name)] = denial
 		}
 	}
 	return denied, err

@@ -75,7 +75,7 @@ func scopeOf(d *config.Destination, request *admin.RecoverRequest) (drift.Scope,
 		patterns[pattern] = true
 	}
 	scope.Selects = func(t drift.SinkTable) bool {
-		matches := !t.IsShared() && !request.Exact && filter.Match(t.Schema, t.Table)
+		matches := !t.IsShared() && !request.Exact && filter.MatchName(t.TableName())
 		named := len(patterns) == 0 || patterns[t.Pattern()] || matches
 		return named && (request.Sink == "" || t.Sink == request.Sink)
 	}

@@ -8,12 +8,12 @@ import (
 	"sync"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxDroppedTables is the size up to which a dropped database gets a record for each table.
@@ -34,10 +34,10 @@ type DriftRecorder struct {
 
 	mu         sync.Mutex
 	settings   *config.Destination
-	captured   func(connector.TableName) bool
-	takes      []func(connector.TableName) bool // for each sink of settings
-	outboxes   [][]outboxRule                   // likewise
-	selections []*factory.Selection             // likewise
+	captured   func(tablename.Ref) bool
+	takes      []func(tablename.Ref) bool // for each sink of settings
+	outboxes   [][]outboxRule             // likewise
+	selections []*factory.Selection       // likewise
 }
 
 // Record implements event.DriftRecorder.
@@ -71,14 +71,14 @@ func (r *DriftRecorder) Statement(s *event.Statement) {
 			r.Log.tablesVersion.Add(1)
 		}
 		r.reviewChange(s, &c)
-		name := connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless}
+		name := c.Target().WithCaseless(s.Caseless)
 		if c.Action != event.ActionCreate || c.Object != event.ObjectTable || !r.captured(name) {
 			continue
 		}
-		_, after := s.Definition(c.Schema, c.Name)
+		_, after := s.Definition(c.Target())
 		for i, sink := range r.settings.Sinks {
 			if sink.AutoRepair != nil && r.takes[i](name) {
-				r.Log.Apply(drift.Created{Table: drift.SinkTable{Sink: sink.Name, Schema: c.Schema, Table: c.Name}, IsNew: after != nil})
+				r.Log.Apply(drift.Created{Table: drift.TableOf(sink.Name, c.Target()), IsNew: after != nil})
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func (r *DriftRecorder) loadSettings() {
 		r.selections = nil
 		for _, s := range d.Sinks {
 			matches, selection := factory.MatchTables(factory.PublishedTables(d, &s), WithoutOutboxes(&s)), factory.NewSelection(d, &s, r.History)
-			r.takes = append(r.takes, func(t connector.TableName) bool { return matches(t) && selection.Hold(t, nil) == nil })
+			r.takes = append(r.takes, func(t tablename.Ref) bool { return matches(t) && selection.Hold(t, nil) == nil })
 			r.selections = append(r.selections, selection)
 			r.outboxes = append(r.outboxes, outboxesOf(d, s.Name))
 		}
@@ -119,9 +119,9 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 	case e.Clients != nil && s.AutoRepair == nil && !slices.Contains(e.Clients, SinkPrefix+s.Name):
 	case e.Cause == event.DriftRepeated && !getsDuplicates(s, &e):
 	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || s.File != nil && !s.AutoRepair.AfterAlter):
-	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
+	case e.Table != "" && !r.takes[sink](e.Ref()):
 	case e.Cause == event.DriftPartialRow && s.AutoRepair != nil && s.File == nil:
-		r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Column: cmp.Or(e.Columns...)})
+		r.Log.Apply(drift.PartialRowPublished{Table: drift.TableOf(s.Name, e.Ref().Name), Column: cmp.Or(e.Columns...)})
 	case e.Topic != "" && len(e.Tables) > 0:
 		for _, table := range e.Tables {
 			r.recordFor(sink, table)
@@ -133,7 +133,7 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 		if len(e.Tables) == 0 { // the schema history may lack tables that only a snapshot has read
 			for _, t := range r.Log.Tables(s.Name) {
 				if t.Schema == e.Schema && t.Table != "" {
-					r.recordFor(sink, event.Drift{Schema: t.Schema, Table: t.Table, Caseless: e.Caseless, Cause: e.Cause, Detail: e.Detail})
+					r.recordFor(sink, event.NewDrift(t.TableName().WithCaseless(e.Caseless), e.Cause, e.Detail))
 				}
 			}
 		}
@@ -141,7 +141,7 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 		if drift.HasTrait(e.Cause, drift.VoidsProofs) {
 			r.Log.Apply(drift.Broken{Sink: s.Name, Reason: e.Detail})
 		}
-		in := drift.Event{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Cause: e.Cause, Detail: e.Detail, Topic: e.Topic, Columns: e.Columns}
+		in := drift.Event{Table: drift.TableOf(s.Name, e.Ref().Name), Cause: e.Cause, Detail: e.Detail, Topic: e.Topic, Columns: e.Columns}
 		in.Swapped = e.Swapped
 		in.AutoRepair = s.AutoRepair != nil
 		if in.AutoRepair {
@@ -155,7 +155,7 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 
 // getsDuplicates reports whether a sink publishes the repeated rows of a snapshot, and without a message key.
 func getsDuplicates(s *config.Sink, e *event.Drift) bool {
-	name := connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}
+	name := e.Ref()
 	givesKey := func(k config.KeyColumns) bool { return factory.MatchTables([]string{k.Table})(name) }
 	receives := covers(e.Clients, []string{SinkPrefix + s.Name}) && factory.FilledTables(new(config.Destination), s, true)(name)
 	return receives && !slices.ContainsFunc(s.KeyColumns, givesKey)
@@ -165,13 +165,13 @@ func getsDuplicates(s *config.Sink, e *event.Drift) bool {
 func (r *DriftRecorder) wasExcluded(sink int, e event.Drift) bool {
 	s := &r.settings.Sinks[sink]
 	if e.Refreshed { // its work name says nothing about its rows
-		e.From = event.Name{Schema: e.Schema, Name: e.Table}
+		e.From = e.Ref().Name
 	}
 	excludes := func(patterns []string) bool {
-		return tablefilter.Exclusions(patterns).For(e.Caseless).Match(e.From.Schema, e.From.Name)
+		return tablefilter.Exclusions(patterns).For(e.Caseless).MatchName(e.From)
 	}
-	heldBack := r.selections[sink].Hold(connector.TableName{Schema: e.From.Schema, Table: e.From.Name, Caseless: e.Caseless}, nil) != nil
-	unapproved := r.Log.Of(drift.SinkTable{Sink: s.Name, Schema: e.From.Schema, Table: e.From.Name}, "").WasExcluded
+	heldBack := r.selections[sink].Hold(e.From.WithCaseless(e.Caseless), nil) != nil
+	unapproved := r.Log.Of(drift.TableOf(s.Name, e.From), "").WasExcluded
 	return excludes(r.settings.Tables) || excludes(s.Tables) || heldBack || unapproved
 }
 

@@ -10,13 +10,12 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // HeldBack is [drift.Ledger.HeldBack].
@@ -36,7 +35,7 @@ func (r *DriftRecorder) ReviewCopies() {
 			reviewed[h.Name()] = !h.Dropped
 		}
 		for _, name := range selection.Copies() {
-			if !reviewed[factory.Folded(name).String()] {
+			if !reviewed[name.Folded().String()] {
 				r.reviewCopy(i, name, nil, false)
 			}
 		}
@@ -48,7 +47,7 @@ func (r *DriftRecorder) reviewRecords() {
 	for i, s := range r.settings.Sinks {
 		for _, h := range r.Log.HeldBack(s.Name) {
 			caseless := h.Name() == strings.ToLower(h.Name())
-			r.reviewCopy(i, connector.TableName{Schema: h.Schema, Table: h.Table, Caseless: caseless}, h.Columns, false)
+			r.reviewCopy(i, h.TableName().WithCaseless(caseless), h.Columns, false)
 		}
 	}
 }
@@ -66,28 +65,28 @@ func (r *DriftRecorder) reviewChange(s *event.Statement, c *event.Change) {
 		return
 	}
 	var columns []string
-	if _, after := s.Definition(c.Schema, c.Name); after != nil {
+	if _, after := s.Definition(c.Target()); after != nil {
 		for _, column := range after.Columns {
 			columns = append(columns, column.Name)
 		}
 	}
 	for i, sink := range r.settings.Sinks {
 		if c.Replaces {
-			r.Log.Apply(drift.HeldBack{Sink: sink.Name, Schema: c.Schema, Table: c.Name, Dropped: true})
+			r.Log.Apply(drift.HeldBack{SinkTable: drift.TableOf(sink.Name, c.Target()), Dropped: true})
 		}
 		mayKeepRows := c.Action == event.ActionRename && !empty[sink.Name]
-		r.reviewCopy(i, connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless}, columns, c.Moved || mayKeepRows)
+		r.reviewCopy(i, c.Target().WithCaseless(s.Caseless), columns, c.Moved || mayKeepRows)
 	}
 }
 
 // emptyRecords returns the sinks that hold back a table, and know that it has no rows.
-func (r *DriftRecorder) emptyRecords(n event.Name) map[string]bool {
+func (r *DriftRecorder) emptyRecords(n tablename.Name) map[string]bool {
 	sinks := map[string]bool{}
-	if n.Name == "" || isWorkTable(n.Name) {
+	if n.Table == "" || isWorkTable(n.Table) {
 		return sinks
 	}
 	for _, h := range r.Log.HeldBack("") {
-		if h.Schema == n.Schema && h.Table == n.Name {
+		if h.TableName() == n {
 			sinks[h.Sink] = !h.HasRows
 		}
 	}
@@ -106,14 +105,14 @@ func (r *DriftRecorder) Rows(t *event.Table) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.loadSettings()
-	name := connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}
+	name := t.Ref()
 	for i, selection := range r.selections {
 		hold := selection.HoldAt(t)
 		if hold == nil || !selection.Matches(name) {
 			continue
 		}
 		in := r.recordOf(i, name, hold, true)
-		known, gone := r.History.Latest(factory.Folded(name))
+		known, gone := r.History.Latest(name.Folded())
 		if known == nil {
 			for j := range t.Columns {
 				in.Columns = append(in.Columns, t.Columns[j].Name)
@@ -127,12 +126,11 @@ func (r *DriftRecorder) Rows(t *event.Table) {
 }
 
 // FindRows asks the source about the held-back tables that have had no row event.
-func (r *DriftRecorder) FindRows(ctx context.Context, withRows func(context.Context, []ddl.Name) ([]ddl.Name, error)) error {
-	nameOf := func(h drift.HeldBack) ddl.Name { return ddl.Name{Schema: h.Schema, Table: h.Table} }
-	var asked []ddl.Name
+func (r *DriftRecorder) FindRows(ctx context.Context, withRows func(context.Context, []tablename.Name) ([]tablename.Name, error)) error {
+	var asked []tablename.Name
 	for _, h := range r.Log.HeldBack("") {
-		if !h.HasRows && !isWorkTable(h.Table) && !slices.Contains(asked, nameOf(h)) {
-			asked = append(asked, nameOf(h))
+		if !h.HasRows && !isWorkTable(h.Table) && !slices.Contains(asked, h.TableName()) {
+			asked = append(asked, h.TableName())
 		}
 	}
 	if len(asked) == 0 {
@@ -143,7 +141,7 @@ func (r *DriftRecorder) FindRows(ctx context.Context, withRows func(context.Cont
 		return err
 	}
 	for _, h := range r.Log.HeldBack("") {
-		if slices.Contains(found, nameOf(h)) {
+		if slices.Contains(found, h.TableName()) {
 			r.Log.Apply(drift.HeldBackRows{Table: h.SinkTable})
 		}
 	}
@@ -151,10 +149,10 @@ func (r *DriftRecorder) FindRows(ctx context.Context, withRows func(context.Cont
 }
 
 // HeldBackErrors returns an error for each original whose held-back tables have rows. selected may be nil.
-func (l *DriftLog) HeldBackErrors(w drift.Describer, sink string, selected func(connector.TableName) bool) (errs []error) {
+func (l *DriftLog) HeldBackErrors(w drift.Describer, sink string, selected func(tablename.Ref) bool) (errs []error) {
 	var records []admin.Drift
 	for _, h := range l.HeldBack(sink) {
-		if h.HasRows && (selected == nil || selected(connector.TableName{Schema: h.Schema, Table: h.Table})) {
+		if h.HasRows && (selected == nil || selected(tablename.Ref{Name: h.TableName()})) {
 			records = append(records, w.HeldBack(h))
 		}
 	}
@@ -164,14 +162,14 @@ func (l *DriftLog) HeldBackErrors(w drift.Describer, sink string, selected func(
 	return errs
 }
 
-func (r *DriftRecorder) reviewCopy(sink int, name connector.TableName, columns []string, hasRows bool) {
-	known, gone := r.History.Latest(factory.Folded(name))
+func (r *DriftRecorder) reviewCopy(sink int, name tablename.Ref, columns []string, hasRows bool) {
+	known, gone := r.History.Latest(name.Folded())
 	hold := r.selections[sink].Hold(name, columns)
 	if gone || !r.selections[sink].Matches(name) {
 		hold = nil
 	}
 	in := r.recordOf(sink, name, hold, hasRows)
-	in.Dropped = r.History.Dropped(factory.Folded(name))
+	in.Dropped = r.History.Dropped(name.Folded())
 	if known == nil {
 		in.Columns = columns
 	}
@@ -179,8 +177,8 @@ func (r *DriftRecorder) reviewCopy(sink int, name connector.TableName, columns [
 }
 
 // recordOf returns the input that says whether a table is held back. hold may be nil.
-func (r *DriftRecorder) recordOf(sink int, name connector.TableName, hold *transform.Hold, hasRows bool) drift.HeldBack {
-	n := factory.Folded(name)
+func (r *DriftRecorder) recordOf(sink int, name tablename.Ref, hold *transform.Hold, hasRows bool) drift.HeldBack {
+	n := name.Folded()
 	in := drift.HeldBack{Sink: r.settings.Sinks[sink].Name, Schema: n.Schema, Table: n.Table}
 	if hold != nil {
 		in.Reason = hold.Reason
@@ -194,7 +192,7 @@ func (r *DriftRecorder) recordOf(sink int, name connector.TableName, hold *trans
 // CheckPublishedCopies returns an error for each table that a sink has published, and that would now
 // be held back or filtered only because of its lineage. Consumers would not notice that its topic
 // has gone quiet. existing lists the source's tables, and is called only if it matters.
-func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Config, s *config.Sink, existing func() ([]connector.TableName, error)) error {
+func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Config, s *config.Sink, existing func() ([]tablename.Ref, error)) error {
 	if !factory.MayHoldBack(d.Config) {
 		return nil
 	}
@@ -211,7 +209,7 @@ func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Conf
 		return err
 	}
 	before, now := factory.SavedSelection(last, d.History), factory.NewSelection(d.Config, s, d.History)
-	var tables []connector.TableName
+	var tables []tablename.Ref
 	var stops []error
 	for _, name := range now.Copies() {
 		hold := now.Hold(name, nil)
@@ -225,7 +223,7 @@ func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Conf
 		if hold == nil || !selected {
 			continue
 		}
-		to, _ := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless}}, nil)
+		to, _ := previewer.Preview(ctx, &event.Event{Table: event.TableOf(name)}, nil)
 		if !saved.HasUsed(to.Topic) {
 			continue
 		}
@@ -235,8 +233,8 @@ func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Conf
 				return err
 			}
 		}
-		if slices.ContainsFunc(tables, func(t connector.TableName) bool { return factory.Folded(t) == factory.Folded(name) }) {
-			stops = append(stops, errcode.SinkRuleEscaped.Errorf("sink %s has published table %s.%s, although %s", s.Name, name.Schema, name.Table, hold.Reason).
+		if slices.ContainsFunc(tables, func(t tablename.Ref) bool { return t.Folded() == name.Folded() }) {
+			stops = append(stops, errcode.SinkRuleEscaped.Errorf("sink %s has published table %s, although %s", s.Name, name.Name, hold.Reason).
 				WithFix(hold.Fix))
 		}
 	}

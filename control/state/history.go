@@ -6,11 +6,11 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -77,7 +77,7 @@ func ForgetHistory(ctx context.Context, s Store, destination string, h *schema.H
 	if err := s.SaveDocument(ctx, destination, meta.SchemaHistory, lineage); err != nil || h == nil {
 		return err
 	}
-	if h.Forget(ddl.Name{}); lineage != nil {
+	if h.Forget(tablename.Name{}); lineage != nil {
 		_, err := h.Adopt(lineage) // it may not have been loaded
 		return err
 	}

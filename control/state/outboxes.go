@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // WithoutOutboxes returns patterns for all tables but a sink's outboxes, which have no state to compare.
@@ -106,7 +107,7 @@ func (d *Destination) SnapshotRecipients(ctx context.Context, r *snapshot.Reques
 		return nil, nil
 	}
 	type sink struct {
-		publishes, isOrdinary func(connector.TableName) bool
+		publishes, isOrdinary func(tablename.Ref) bool
 	}
 	sinks := map[string]sink{}
 	for _, s := range d.Config.Sinks {
@@ -126,7 +127,7 @@ func (d *Destination) SnapshotRecipients(ctx context.Context, r *snapshot.Reques
 	}
 	clients := slices.DeleteFunc(subscriptions, func(id string) bool { return strings.HasPrefix(id, SinkPrefix) })
 	requested := factory.MatchTables(RequestedOutboxes(r))
-	return func(t connector.TableName) ([]string, bool) {
+	return func(t tablename.Ref) ([]string, bool) {
 		others := slices.Clone(clients)
 		withheld := false
 		for id, s := range sinks {
@@ -172,8 +173,8 @@ func LogOutboxesIn(log *slog.Logger, d *config.Destination, r *snapshot.Request)
 type outboxRule struct {
 	config.Outbox
 	sink    string
-	tables  []tablefilter.Names
-	matches func(connector.TableName) bool
+	tables  []tablename.Name
+	matches func(tablename.Ref) bool
 }
 
 func outboxesOf(d *config.Destination, sink string, within ...[]string) (rules []outboxRule) {
@@ -191,7 +192,7 @@ func outboxesOf(d *config.Destination, sink string, within ...[]string) (rules [
 }
 
 // affected returns the rule's outboxes whose events may be missing after e.
-func (r *outboxRule) affected(e *event.Drift) []tablefilter.Names {
+func (r *outboxRule) affected(e *event.Drift) []tablename.Name {
 	switch {
 	case !drift.HasTrait(e.Cause, drift.LosesEvents): // it changes only the state of rows, which an outbox does not publish
 		return nil
@@ -199,8 +200,8 @@ func (r *outboxRule) affected(e *event.Drift) []tablefilter.Names {
 		return nil
 	case e.Table == "":
 		return r.tables
-	case r.matches(connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
-		return []tablefilter.Names{{Schema: e.Schema, Table: e.Table}}
+	case r.matches(e.Ref()):
+		return []tablename.Name{e.Ref().Name}
 	}
 	return nil
 }
@@ -214,7 +215,7 @@ func (l *DriftLog) ReportOutboxes(log *slog.Logger, file string, d *config.Desti
 func (l *DriftLog) reportOutboxes(log *slog.Logger, file string, d *config.Destination, rules []outboxRule, e *event.Drift) {
 	for i := range rules {
 		for _, n := range rules[i].affected(e) {
-			outbox := drift.SinkTable{Sink: rules[i].sink, Schema: n.Schema, Table: n.Table}
+			outbox := drift.TableOf(rules[i].sink, n)
 			l.Report(log, file, d, drift.OutboxGap{Outbox: outbox, Cause: e.Cause, Detail: e.Detail})
 		}
 	}

@@ -7,10 +7,10 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta/file"
 )
 
@@ -141,7 +141,7 @@ func TestWhoGetsAnOutboxInASnapshot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, ok := of(connector.TableName{Schema: "shop", Table: "box"}); strings.Join(got, " ") != c.want || ok != (c.want != "") {
+		if got, ok := of(tablename.Ref{Schema: "shop", Table: "box"}); strings.Join(got, " ") != c.want || ok != (c.want != "") {
 			t.Errorf("%+v: %q, %t; want %q", c.request, got, ok, c.want)
 		}
 	}

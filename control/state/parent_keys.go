@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -29,7 +29,7 @@ func (d *Destination) ConfigureParentKeys(cfg *config.Destination) {
 	hides := factory.HiddenColumns(cfg)
 	d.ParentKeys.Configure(sinks, func(c foreignkey.Column) bool {
 		return hides(&event.Table{Schema: c.Table.Schema, Name: c.Table.Table, Columns: []event.Column{{Name: c.Name}},
-			Lineage: d.History.Lineage(ddl.Name(c.Table))}, c.Name)
+			Lineage: d.History.Lineage(c.Table)}, c.Name)
 	})
 }
 
@@ -56,16 +56,16 @@ type cascadeDrift struct{ *DriftLog }
 func (d cascadeDrift) Cascades() (all []parentkeys.Record) {
 	for _, r := range d.Records("") {
 		if r.Cause == event.DriftCascade && r.Needs != drift.Nothing {
-			all = append(all, parentkeys.Record{Sink: r.Sink, Table: foreignkey.Table{Schema: r.Schema, Table: r.Table}, ByKeys: r.Needs == drift.Keys})
+			all = append(all, parentkeys.Record{Sink: r.Sink, Table: r.TableName(), ByKeys: r.Needs == drift.Keys})
 		}
 	}
 	return all
 }
 
-func (d cascadeDrift) RequireScan(sink string, t foreignkey.Table) {
-	d.Apply(drift.ScanNeeded{Table: drift.SinkTable{Sink: sink, Schema: t.Schema, Table: t.Table}})
+func (d cascadeDrift) RequireScan(sink string, t tablename.Name) {
+	d.Apply(drift.ScanNeeded{Table: drift.TableOf(sink, t)})
 }
 
-func (d cascadeDrift) Resolve(sink string, t foreignkey.Table, upTo time.Time) {
-	d.Apply(drift.KeysRepaired{Table: drift.SinkTable{Sink: sink, Schema: t.Schema, Table: t.Table}, UpTo: upTo})
+func (d cascadeDrift) Resolve(sink string, t tablename.Name, upTo time.Time) {
+	d.Apply(drift.KeysRepaired{Table: drift.TableOf(sink, t), UpTo: upTo})
 }

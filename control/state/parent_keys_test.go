@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/file"
 )
@@ -34,7 +35,7 @@ func openCascading(t *testing.T, store meta.Backend) *cascading {
 	if len(d.Drifts.Records("k")) == 0 {
 		d.Drifts.Apply(drift.Compared{Table: drift.SinkTable{Sink: "k", Schema: "db", Table: "child"}, Began: d.Drifts.Now()})
 	}
-	key := &foreignkey.Key{Child: foreignkey.Table{Schema: "db", Table: "child"}, Parent: foreignkey.Table{Schema: "db", Table: "parent"},
+	key := &foreignkey.Key{Child: tablename.Name{Schema: "db", Table: "child"}, Parent: tablename.Name{Schema: "db", Table: "parent"},
 		Columns: []string{"parent"}, ParentColumns: []string{"id"}, OnDelete: foreignkey.Cascade}
 	c := &cascading{d, t, foreignkey.NewGraph([]*foreignkey.Key{key})}
 	c.saveCursor()
@@ -68,7 +69,7 @@ func TestParentKeysAreSavedBeforeTheCursor(t *testing.T) {
 	c := openCascading(t, store)
 	c.read("1")
 	c.saveCursor()
-	if c = openCascading(t, store); c.needsScan() || c.ParentKeys.Begin("k", parentkeys.Children).Next([]foreignkey.Table{c.graph.All[0].Child}) == nil {
+	if c = openCascading(t, store); c.needsScan() || c.ParentKeys.Begin("k", parentkeys.Children).Next([]tablename.Name{c.graph.All[0].Child}) == nil {
 		t.Fatal("the key was lost")
 	}
 	c.read("2")

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // SnapshotReport combines the saved snapshot queue with the reader's progress.
@@ -60,5 +61,5 @@ func repairedTable(r *snapshot.Request) string {
 	if r.Repair == nil {
 		return ""
 	}
-	return r.Repair.Table.Schema + "." + r.Repair.Table.Name
+	return tablename.Name(r.Repair.Table).String()
 }

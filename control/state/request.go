@@ -111,7 +111,7 @@ var repairReason = regexp.MustCompile(`^[a-z_]{0,32}$`)
 
 func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair, error) {
 	wanted := o.Repair
-	repair := &snapshot.Repair{Table: snapshot.Table{Schema: wanted.Schema, Name: wanted.Table}, Layout: wanted.Layout, Keys: wanted.Keys, Deletes: wanted.Deletes,
+	repair := &snapshot.Repair{Table: snapshot.SavedName{Schema: wanted.Schema, Table: wanted.Table}, Layout: wanted.Layout, Keys: wanted.Keys, Deletes: wanted.Deletes,
 		Reason: wanted.Reason, Former: wanted.Former, Compared: wanted.Compared, Computed: wanted.Computed}
 	for _, stored := range wanted.Tombstones {
 		if stored.Partition < 0 || stored.Key == nil || len(o.Sinks) != 1 || len(wanted.Keys)+len(wanted.Deletes) > 0 {

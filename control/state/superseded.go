@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -29,7 +30,7 @@ func (d *Destination) RepeatSuperseded(ctx context.Context, id meta.Identity) er
 		r := d.automaticRequest(reasonSkipping, []string{id.Client})
 		r.ID = fmt.Sprintf("%s-%s-%d", old.Request.ID, id.Client, old.Superseded)
 		if repair := old.Request.Repair; repair != nil { // its keys are not kept
-			r.Tables = []string{tablefilter.Literal(repair.Table.Schema, repair.Table.Name)}
+			r.Tables = []string{tablefilter.Literal(tablename.Name(repair.Table))}
 		} else {
 			r.Tables, r.Where = old.Request.Tables, old.Request.Where
 		}

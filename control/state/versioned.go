@@ -9,11 +9,11 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -116,7 +116,7 @@ func (d *Destination) changesLive() bool {
 
 // CheckVersioned returns the stop of a destination whose rows would change although its stored
 // settings do not. It is the destination that stops, because its subscribers share the ordinals.
-func (d *Destination) CheckVersioned(ctx context.Context, declaredPeriods func(context.Context) ([]connector.TableName, error)) error {
+func (d *Destination) CheckVersioned(ctx context.Context, declaredPeriods func(context.Context) ([]tablename.Ref, error)) error {
 	if !d.changesLive() {
 		return nil
 	}
@@ -129,8 +129,8 @@ func (d *Destination) CheckVersioned(ctx context.Context, declaredPeriods func(c
 	case err != nil || len(tables) == 0:
 		return err
 	case d.hasCurrentRows():
-		return errcode.EngineDefaultChanged.Errorf("destination %s has published only the current rows of %s.%s, so it cannot return to system_versioned: live",
-			d.Config.Name, tables[0].Schema, tables[0].Table).
+		return errcode.EngineDefaultChanged.Errorf("destination %s has published only the current rows of %s, so it cannot return to system_versioned: live",
+			d.Config.Name, tables[0].Name).
 			WithFix("remove that line, or use raw for history rows")
 	}
 	return factory.VersionedChange(config.VersionedLive, config.VersionedCurrent).Stop("destination "+d.Config.Name, tables)

@@ -28,5 +28,5 @@ var batchMutants = []mutant{
 	{"I17", "a plan removes no key that was written since", "verify.repairBatch.withoutRewrittenKeys",
 		"rewritten.has(", "false && rewritten.has(", batchTests},
 	{"I9", "a restart does not ask for the foreign keys of each table", "cascade.Graph.list",
-		"if !covers(n) { g.markStale(n) }", "_ = g.read(src, s, []ddl.Name{n})", "-tags integration -run RestartCost/mariadb scale"},
+		"if !covers(n) { g.markStale(n) }", "_ = g.read(src, s, []tablename.Name{n})", "-tags integration -run RestartCost/mariadb scale"},
 }

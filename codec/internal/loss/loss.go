@@ -41,7 +41,7 @@ func (w *Warning) Report(change, hint string) {
 		return
 	}
 	w.done.Store(true)
-	table := w.table.Schema + "." + w.table.Name
+	table := w.table.FullName()
 	column := w.table.Columns[w.column].Name
 	if w.log.reported.Add(table + "\x00" + column + "\x00" + change) {
 		changedvalues.Report(w.log.logger, table, column, change, hint)

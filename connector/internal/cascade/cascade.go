@@ -20,11 +20,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -42,14 +42,14 @@ type Graph struct {
 	RetryDelay time.Duration
 
 	mu      sync.Mutex
-	server  string                        // the UUID of the one that was read; "" if none was
-	byChild map[ddl.Name][]foreignkey.Key // tables without any may be absent
-	keys    *foreignkey.Graph             // those of byChild
-	stale   map[ddl.Name]bool
-	dropped map[ddl.Name]bool  // those of byChild that were dropped since they were read
-	failed  map[ddl.Name]error // their keys are unknown until retryAt
+	server  string                              // the UUID of the one that was read; "" if none was
+	byChild map[tablename.Name][]foreignkey.Key // tables without any may be absent
+	keys    *foreignkey.Graph                   // those of byChild
+	stale   map[tablename.Name]bool
+	dropped map[tablename.Name]bool  // those of byChild that were dropped since they were read
+	failed  map[tablename.Name]error // their keys are unknown until retryAt
 	retryAt time.Time
-	denied  map[ddl.Name]Denial
+	denied  map[tablename.Name]Denial
 	grants  string // the account's, if known
 
 	unindexed bool // keys is outdated
@@ -59,7 +59,7 @@ type Graph struct {
 	latest *atomic.Pointer[foreignkey.Graph]
 
 	// assumed has the drift of the parents whose keys were read by their current column positions.
-	assumed map[ddl.Name][]event.Drift
+	assumed map[tablename.Name][]event.Drift
 }
 
 // Changed makes the graph read the tables of a DDL statement again. inScope reports
@@ -73,8 +73,8 @@ func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) (d
 		clear(g.stale)
 	}
 	for _, c := range s.Changes {
-		for _, n := range []event.Name{{Schema: c.Schema, Name: c.Name}, c.Old} {
-			name := ddl.Name(foreignkey.NewTable(n.Schema, n.Name, s.Caseless))
+		for _, n := range []tablename.Name{c.Target(), c.Old} {
+			name := n.Fold(s.Caseless)
 			doubtful = append(doubtful, g.assumed[name]...)
 			delete(g.assumed, name)
 		}
@@ -84,12 +84,12 @@ func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) (d
 		if c.Object != event.ObjectTable || c.Action == event.ActionTruncate {
 			continue
 		}
-		for _, n := range []ddl.Name{{Schema: c.Schema, Table: c.Name}, {Schema: c.Old.Schema, Table: c.Old.Name}} {
+		for _, n := range []tablename.Name{c.Target(), c.Old} {
 			if n.Table != "" && (inScope(n.Schema) || len(g.referring(n)) > 0) {
 				g.markStale(n) // also before a listing, which does not wait for the statement to end
 			}
 			for _, key := range g.referring(n) { // they follow a renamed parent or column
-				g.markStale(ddl.Name(key.Child))
+				g.markStale(key.Child)
 			}
 		}
 	}
@@ -102,12 +102,12 @@ func removes(c *event.Change) bool {
 }
 
 // tablesOf returns the keys of a map that a change of a table or a database is about.
-func tablesOf[N ddl.Name | foreignkey.Table, V any](c *event.Change, all map[N]V) (tables []N) {
+func tablesOf[V any](c *event.Change, all map[tablename.Name]V) (tables []tablename.Name) {
 	if c.Object == event.ObjectTable {
-		return []N{N(ddl.Name{Schema: c.Schema, Table: c.Name})}
+		return []tablename.Name{c.Target()}
 	}
 	for n := range all {
-		if ddl.Name(n).Schema == c.Schema {
+		if n.Schema == c.Schema {
 			tables = append(tables, n)
 		}
 	}
@@ -129,11 +129,11 @@ var dropsConstraint = regexp.MustCompile(`(?i)\bDROP\s+(FOREIGN\s+KEY|CONSTRAINT
 // Obscured returns the tables whose cascades before a statement may have gone unnoticed. During
 // a backlog, the graph already lacks the keys that the statement drops, also with their table,
 // or has a parent's new name. Call it after Changed.
-func (g *Graph) Obscured(s *event.Statement, sql []byte) (tables []foreignkey.Table) {
+func (g *Graph) Obscured(s *event.Statement, sql []byte) (tables []tablename.Name) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, c := range s.Changes {
-		switch table := foreignkey.NewTable(c.Schema, c.Name, s.Caseless); {
+		switch table := c.Target().Fold(s.Caseless); {
 		case g.keys == nil: // no row has been read
 		case removes(&c):
 			for _, parent := range tablesOf(&c, g.keys.ByParent) {
@@ -146,14 +146,14 @@ func (g *Graph) Obscured(s *event.Statement, sql []byte) (tables []foreignkey.Ta
 			tables = append(tables, g.keys.Subtree(table)[1:]...)
 		}
 	}
-	return slices.DeleteFunc(tables, func(t foreignkey.Table) bool { return g.dropped[ddl.Name(t)] })
+	return slices.DeleteFunc(tables, func(t tablename.Name) bool { return g.dropped[t] })
 }
 
-func (g *Graph) assume(parent ddl.Name, all *binlog.Cascades) {
+func (g *Graph) assume(parent tablename.Name, all *binlog.Cascades) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.assumed == nil {
-		g.assumed = map[ddl.Name][]event.Drift{}
+		g.assumed = map[tablename.Name][]event.Drift{}
 	}
 	drift := slices.Clone(all.OnDelete)
 	for _, key := range all.OnUpdate {
@@ -164,7 +164,7 @@ func (g *Graph) assume(parent ddl.Name, all *binlog.Cascades) {
 
 // Denial is a table whose foreign keys the account cannot read.
 type Denial struct {
-	Table    ddl.Name
+	Table    tablename.Name
 	Readable bool // some of its columns are
 	IsParent bool // it has captured descendants; set only for Source.Denied
 }
@@ -182,9 +182,9 @@ func (d Denial) Grant(account string) string {
 type Source struct {
 	Server   *source.Server
 	Catalog  *catalog.Catalog
-	Captured func(schema, table string) bool
-	Denied   func(*source.SQLSession, Denial) // receives those that concern captured tables
-	Failed   func(table ddl.Name, err error)  // may be nil; the empty name stands for all tables
+	Captured func(tablename.Name) bool
+	Denied   func(*source.SQLSession, Denial)      // receives those that concern captured tables
+	Failed   func(table tablename.Name, err error) // may be nil; the empty name stands for all tables
 }
 
 // Read returns the foreign keys of the captured databases and of their ancestors.
@@ -193,9 +193,9 @@ func Read(src Source, s *source.SQLSession) (*foreignkey.Graph, error) {
 	if err := g.refresh(src, s); err != nil {
 		return nil, err
 	}
-	var parents []ddl.Name
+	var parents []tablename.Name
 	for parent := range g.keys.ByParent {
-		parents = append(parents, ddl.Name(parent))
+		parents = append(parents, parent)
 	}
 	err := g.resolve(src, s, parents)
 	return g.keys, cmp.Or(err, g.failure())
@@ -203,7 +203,7 @@ func Read(src Source, s *source.SQLSession) (*foreignkey.Graph, error) {
 
 // Of returns the effects of changing the rows of a table, or nil if there are none.
 // Only a lost connection is an error, because drift reports must not stop the stream.
-func (g *Graph) Of(src Source, parent ddl.Name) (*binlog.Cascades, error) {
+func (g *Graph) Of(src Source, parent tablename.Name) (*binlog.Cascades, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	parent = src.Server.Dialect().Fold(parent)
@@ -220,15 +220,15 @@ func (g *Graph) Of(src Source, parent ddl.Name) (*binlog.Cascades, error) {
 }
 
 // known is Of for the keys that have been read.
-func (g *Graph) known(src Source, parent ddl.Name) (*binlog.Cascades, error) {
+func (g *Graph) known(src Source, parent tablename.Name) (*binlog.Cascades, error) {
 	if len(g.referring(parent)) == 0 {
 		return nil, nil
 	}
-	reader := &parentReader{graph: g.latest, table: foreignkey.Table(parent)}
+	reader := &parentReader{graph: g.latest, table: parent}
 	all := g.effects(src, parent)
 	all.Parents = reader.read
 	reader.onAssume = sync.OnceFunc(func() { g.assume(parent, all) })
-	if len(all.OnUpdate) == 0 && src.Captured(parent.Schema, parent.Table) {
+	if len(all.OnUpdate) == 0 && src.Captured(parent) {
 		return all, nil
 	}
 	err := src.Catalog.WithSession(func(s *source.SQLSession) (err error) {
@@ -248,7 +248,7 @@ func (g *Graph) known(src Source, parent ddl.Name) (*binlog.Cascades, error) {
 // UnreadableAncestors returns the captured tables that a cascade can reach unseen, each with
 // the denial of an ancestor, or else its own. grants is a text that changes with
 // the account's privileges, and with them the keys that it sees.
-func (g *Graph) UnreadableAncestors(src Source, s *source.SQLSession, grants string) (map[ddl.Name]Denial, error) {
+func (g *Graph) UnreadableAncestors(src Source, s *source.SQLSession, grants string) (map[tablename.Name]Denial, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.grants != "" && g.grants != grants {
@@ -259,14 +259,14 @@ func (g *Graph) UnreadableAncestors(src Source, s *source.SQLSession, grants str
 	if err := g.update(src, func(lookup func(*source.SQLSession) error) error { return lookup(s) }, sortedNames(g.denied)...); err != nil {
 		return nil, err
 	}
-	ancestors := map[ddl.Name]Denial{}
+	ancestors := map[tablename.Name]Denial{}
 	for _, n := range sortedNames(g.denied) {
-		if _, found := ancestors[n]; !found && g.denied[n].Readable && src.Captured(n.Schema, n.Table) {
+		if _, found := ancestors[n]; !found && g.denied[n].Readable && src.Captured(n) {
 			ancestors[n] = g.denied[n]
 		}
-		for _, t := range g.keys.Subtree(foreignkey.Table(n))[1:] {
-			if src.Captured(t.Schema, t.Table) {
-				ancestors[ddl.Name(t)] = g.denied[n]
+		for _, t := range g.keys.Subtree(n)[1:] {
+			if src.Captured(t) {
+				ancestors[t] = g.denied[n]
 			}
 		}
 	}
@@ -274,17 +274,17 @@ func (g *Graph) UnreadableAncestors(src Source, s *source.SQLSession, grants str
 }
 
 // referring returns the foreign keys that refer to a table.
-func (g *Graph) referring(parent ddl.Name) []*foreignkey.Key {
+func (g *Graph) referring(parent tablename.Name) []*foreignkey.Key {
 	if g.keys == nil {
 		return nil
 	}
-	return g.keys.ByParent[foreignkey.Table(parent)]
+	return g.keys.ByParent[parent]
 }
 
-func (g *Graph) effects(src Source, parent ddl.Name) *binlog.Cascades {
+func (g *Graph) effects(src Source, parent tablename.Name) *binlog.Cascades {
 	drift := func(column, detail string) (all []event.Drift) {
-		for _, effect := range g.keys.Effects(foreignkey.Table(parent), column) {
-			if n := effect.Table; src.Captured(n.Schema, n.Table) {
+		for _, effect := range g.keys.Effects(parent, column) {
+			if n := effect.Table; src.Captured(n) {
 				all = append(all, event.Drift{Schema: n.Schema, Table: n.Table, Caseless: src.Server.Caseless(),
 					Cause: event.DriftCascade, Detail: detail, Columns: effect.Columns})
 			}

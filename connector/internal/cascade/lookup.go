@@ -10,22 +10,22 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxReported bounds the calls of Source.Failed for each attempt.
 const maxReported = 3
 
 // allTables is the entry of Graph.failed for a failure that may concern any table.
-var allTables ddl.Name
+var allTables tablename.Name
 
 // update reads what is outdated, and the rules of all keys through which changes of the parents
 // can cascade. It notes the server's errors in g.failed, and returns only other errors.
-func (g *Graph) update(src Source, withSession func(func(*source.SQLSession) error) error, parents ...ddl.Name) error {
+func (g *Graph) update(src Source, withSession func(func(*source.SQLSession) error) error, parents ...tablename.Name) error {
 	if !time.Now().Before(g.retryAt) {
 		for n := range g.failed {
 			if n != allTables {
@@ -47,7 +47,7 @@ func (g *Graph) update(src Source, withSession func(func(*source.SQLSession) err
 	if source.ErrorCode(err) == 0 {
 		return err
 	}
-	unknown := []ddl.Name{allTables}
+	unknown := []tablename.Name{allTables}
 	if g.server == src.Server.UUID {
 		unknown = sortedNames(g.stale)
 		unknown = append(unknown, g.unresolved(parents...)...)
@@ -59,9 +59,9 @@ func (g *Graph) update(src Source, withSession func(func(*source.SQLSession) err
 }
 
 // fail notes that the keys of a table are unknown.
-func (g *Graph) fail(src Source, table ddl.Name, err error) {
+func (g *Graph) fail(src Source, table tablename.Name, err error) {
 	if len(g.failed) == 0 {
-		g.failed = map[ddl.Name]error{}
+		g.failed = map[tablename.Name]error{}
 	}
 	g.failed[table] = err
 	delete(g.stale, table)
@@ -95,12 +95,12 @@ func (g *Graph) unknownDrift(src Source) (all []event.Drift) {
 	if g.failed[allTables] != nil {
 		return []event.Drift{drift}
 	}
-	var roots []foreignkey.Table
+	var roots []tablename.Name
 	for _, n := range sortedNames(g.failed) {
-		roots = append(roots, foreignkey.Table(n))
+		roots = append(roots, n)
 	}
 	for _, t := range g.keys.Subtrees(roots) {
-		if src.Captured(t.Schema, t.Table) {
+		if src.Captured(t) {
 			drift.Schema, drift.Table = t.Schema, t.Table
 			all = append(all, drift)
 		}
@@ -116,8 +116,8 @@ func (g *Graph) refresh(src Source, s *source.SQLSession) error {
 		}
 	}
 	defer g.index()
-	var denied []ddl.Name
-	for read := map[ddl.Name]bool{}; len(g.stale) > 0; {
+	var denied []tablename.Name
+	for read := map[tablename.Name]bool{}; len(g.stale) > 0; {
 		tables := sortedNames(g.stale)
 		if err := g.read(src, s, tables); err != nil {
 			return err
@@ -126,7 +126,7 @@ func (g *Graph) refresh(src Source, s *source.SQLSession) error {
 			read[n] = true
 		}
 		for _, n := range tables {
-			g.markParents(n, func(parent ddl.Name) bool { return read[parent] })
+			g.markParents(n, func(parent tablename.Name) bool { return read[parent] })
 			if g.denied[n] != (Denial{}) {
 				denied = append(denied, n)
 			}
@@ -148,8 +148,8 @@ func (g *Graph) list(src Source, s *source.SQLSession) error {
 	}
 	g.server = src.Server.UUID
 	g.byChild = byChild
-	g.denied = map[ddl.Name]Denial{}
-	g.dropped = map[ddl.Name]bool{}
+	g.denied = map[tablename.Name]Denial{}
+	g.dropped = map[tablename.Name]bool{}
 	g.latest = new(atomic.Pointer[foreignkey.Graph])
 	g.unindexed = true
 	for n := range byChild {
@@ -163,23 +163,23 @@ func (g *Graph) list(src Source, s *source.SQLSession) error {
 
 // markParents marks unknown parents as stale. They may be in another database, or hidden
 // from the account.
-func (g *Graph) markParents(child ddl.Name, known func(ddl.Name) bool) {
+func (g *Graph) markParents(child tablename.Name, known func(tablename.Name) bool) {
 	for _, key := range g.byChild[child] {
-		if parent := ddl.Name(key.Parent); g.byChild[parent] == nil && g.failed[parent] == nil && !known(parent) {
+		if parent := key.Parent; g.byChild[parent] == nil && g.failed[parent] == nil && !known(parent) {
 			g.markStale(parent)
 		}
 	}
 }
 
-func (g *Graph) markStale(table ddl.Name) {
+func (g *Graph) markStale(table tablename.Name) {
 	if g.stale == nil {
-		g.stale = map[ddl.Name]bool{}
+		g.stale = map[tablename.Name]bool{}
 	}
 	g.stale[table] = true
 }
 
 // resolve reads the missing rules of the parents' descendants, one level at a time.
-func (g *Graph) resolve(src Source, s *source.SQLSession, parents []ddl.Name) error {
+func (g *Graph) resolve(src Source, s *source.SQLSession, parents []tablename.Name) error {
 	for tables := g.unresolved(parents...); len(tables) > 0; tables = g.unresolved(parents...) {
 		err := g.read(src, s, tables)
 		g.index()
@@ -191,12 +191,12 @@ func (g *Graph) resolve(src Source, s *source.SQLSession, parents []ddl.Name) er
 }
 
 // unresolved returns the nearest descendants whose rules have not been asked for.
-func (g *Graph) unresolved(parents ...ddl.Name) []ddl.Name {
-	seen := map[ddl.Name]bool{}
-	tables := map[ddl.Name]bool{}
+func (g *Graph) unresolved(parents ...tablename.Name) []tablename.Name {
+	seen := map[tablename.Name]bool{}
+	tables := map[tablename.Name]bool{}
 	for todo := slices.Clone(parents); len(todo) > 0; todo = todo[1:] {
 		for _, key := range g.referring(todo[0]) {
-			switch child := ddl.Name(key.Child); {
+			switch child := key.Child; {
 			case g.failed[child] != nil: // unknownDrift covers all its descendants
 			case !catalog.HasAction(key):
 				tables[child] = true
@@ -210,8 +210,8 @@ func (g *Graph) unresolved(parents ...ddl.Name) []ddl.Name {
 }
 
 // read replaces the keys of some tables. A table keeps its old keys if its lookup fails.
-func (g *Graph) read(src Source, s *source.SQLSession, tables []ddl.Name) error {
-	return src.Catalog.ForeignKeys(s, tables, func(n ddl.Name, keys []foreignkey.Key, err error) {
+func (g *Graph) read(src Source, s *source.SQLSession, tables []tablename.Name) error {
+	return src.Catalog.ForeignKeys(s, tables, func(n tablename.Name, keys []foreignkey.Key, err error) {
 		delete(g.stale, n)
 		switch {
 		case source.Denied(err):
@@ -253,18 +253,18 @@ func (g *Graph) index() {
 }
 
 // reportDenied names the denials through which a cascade could reach a captured table unseen.
-func (g *Graph) reportDenied(src Source, s *source.SQLSession, tables []ddl.Name) {
+func (g *Graph) reportDenied(src Source, s *source.SQLSession, tables []tablename.Name) {
 	for _, n := range tables {
-		descendants := g.keys.Subtree(foreignkey.Table(n))[1:]
+		descendants := g.keys.Subtree(n)[1:]
 		d := g.denied[n]
-		d.IsParent = slices.ContainsFunc(descendants, func(t foreignkey.Table) bool { return src.Captured(t.Schema, t.Table) })
-		published := d.Readable && src.Captured(n.Schema, n.Table)
+		d.IsParent = slices.ContainsFunc(descendants, src.Captured)
+		published := d.Readable && src.Captured(n)
 		if d.IsParent || published {
 			src.Denied(s, d)
 		}
 	}
 }
 
-func sortedNames[V any](tables map[ddl.Name]V) []ddl.Name {
-	return slices.SortedFunc(maps.Keys(tables), func(a, b ddl.Name) int { return cmp.Compare(a.String(), b.String()) })
+func sortedNames[V any](tables map[tablename.Name]V) []tablename.Name {
+	return slices.SortedFunc(maps.Keys(tables), func(a, b tablename.Name) int { return cmp.Compare(a.String(), b.String()) })
 }

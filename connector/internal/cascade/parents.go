@@ -7,12 +7,13 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // parentReader extracts the referenced values from the rows events of one table.
 type parentReader struct {
 	graph     *atomic.Pointer[foreignkey.Graph]
-	table     foreignkey.Table
+	table     tablename.Name
 	positions map[string]int // see catalog.Catalog.ColumnPositions
 	onAssume  func()         // called when it relies on positions
 	scanner   event.Scanner

@@ -5,15 +5,15 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Reach implements binlog.Options.Reach. account is the grantee of a missing privilege.
 func Reach(src Source, account string, w binlog.Write) (reach binlog.Reach, err error) {
-	table := ddl.Name{Schema: w.Table.Schema, Table: w.Table.Name}
+	table := w.Table
 	err = src.Catalog.WithSession(func(s *source.SQLSession) (err error) {
 		if w.Deletes || w.Updates {
 			if reach, err = reachOfKeys(src, s, account, table, w); err != nil || reach.Reason != "" {
@@ -38,7 +38,7 @@ func Reach(src Source, account string, w binlog.Write) (reach binlog.Reach, err 
 	return reach, err
 }
 
-func reachOfKeys(src Source, s *source.SQLSession, account string, table ddl.Name, w binlog.Write) (reach binlog.Reach, err error) {
+func reachOfKeys(src Source, s *source.SQLSession, account string, table tablename.Name, w binlog.Write) (reach binlog.Reach, err error) {
 	src.Denied = func(_ *source.SQLSession, d Denial) {
 		if d.IsParent && d.Table != table { // the keys of the table itself lead to its parents
 			reach.Reason = fmt.Sprintf("a cascade may pass through %s, which the account cannot read", d.Table)
@@ -49,7 +49,7 @@ func reachOfKeys(src Source, s *source.SQLSession, account string, table ddl.Nam
 	if err := g.refresh(src, s); err != nil {
 		return reach, err
 	}
-	if err := cmp.Or(g.resolve(src, s, []ddl.Name{table}), g.failure()); err != nil {
+	if err := cmp.Or(g.resolve(src, s, []tablename.Name{table}), g.failure()); err != nil {
 		return reach, err
 	}
 	var children []event.Drift
@@ -66,6 +66,6 @@ func reachOfKeys(src Source, s *source.SQLSession, account string, table ddl.Nam
 	return reach, nil
 }
 
-func grant(privilege string, table ddl.Name, account string) string {
-	return "GRANT " + privilege + " ON " + source.QuoteTable(table) + " TO " + account
+func grant(privilege string, table tablename.Name, account string) string {
+	return "GRANT " + privilege + " ON " + table.Quoted() + " TO " + account
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Options configures a Catalog.
@@ -28,11 +29,11 @@ type Options struct {
 	Dial     func(context.Context) (*source.SQLSession, error)
 	End      func(context.Context, *source.SQLSession) (event.Position, error) // returns the end of the binlog
 	Captured *tablefilter.Filter
-	Narrowed func(ddl.Name) bool // reports whether column rules apply to a table
+	Narrowed func(tablename.Name) bool // reports whether column rules apply to a table
 	Logger   *slog.Logger
 
 	// OnGenerated gets the generated columns of each table that has some.
-	OnGenerated func(ddl.Name, ddl.Generated)
+	OnGenerated func(tablename.Name, ddl.Generated)
 
 	// Warned limits the warnings about ambiguous ENUM or SET values to one per
 	// column. If it is nil, there are none.
@@ -99,7 +100,7 @@ func (k *Catalog) position(s *source.SQLSession, hideGTIDs bool) (event.Position
 }
 
 // changeScanner returns the names that statements between two positions may have changed.
-type changeScanner func(from, to event.Position, all map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error)
+type changeScanner func(from, to event.Position, all map[tablename.Name]*ddl.Table) (map[tablename.Name]bool, error)
 
 // Attempts to read definitions that concurrent DDL keeps changing.
 const (
@@ -110,11 +111,11 @@ const (
 // Tables reads the definitions in the schemas that scope selects, or only that of
 // table, and returns a binlog position at which all of them are valid. It reads
 // again what concurrent DDL changed. Tables that keep changing are omitted.
-func (k *Catalog) Tables(hideGTIDs bool, scope func(string) bool, table *ddl.Name, touched changeScanner) (map[ddl.Name]*ddl.Table, event.Position, error) {
+func (k *Catalog) Tables(hideGTIDs bool, scope func(string) bool, table *tablename.Name, touched changeScanner) (map[tablename.Name]*ddl.Table, event.Position, error) {
 	set := k.newDefinitionSet()
-	var stale map[ddl.Name]bool // nil: everything
+	var stale map[tablename.Name]bool // nil: everything
 	if table != nil {
-		stale = map[ddl.Name]bool{*table: true}
+		stale = map[tablename.Name]bool{*table: true}
 	}
 	var before, after event.Position
 	for try := 1; ; try++ {
@@ -163,7 +164,7 @@ func (k *Catalog) Tables(hideGTIDs bool, scope func(string) bool, table *ddl.Nam
 }
 
 // fewTables reports whether names is a short list of tables, without databases.
-func fewTables(names map[ddl.Name]bool) bool {
+func fewTables(names map[tablename.Name]bool) bool {
 	for n := range names {
 		if n.Table == "" {
 			return false
@@ -175,12 +176,12 @@ func fewTables(names map[ddl.Name]bool) bool {
 // awaitDDL waits until information_schema shows the logged statements on names.
 // DDL holds its exclusive metadata lock until it is visible, so opening a table
 // is an exact barrier. Where that is not possible it waits a fixed time.
-func (k *Catalog) awaitDDL(s *source.SQLSession, names map[ddl.Name]bool) error {
+func (k *Catalog) awaitDDL(s *source.SQLSession, names map[tablename.Name]bool) error {
 	if !fewTables(names) {
 		return retry.Sleep(k.ctx, settle)
 	}
 	for n := range names {
-		_, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+source.QuoteTable(n))
+		_, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+n.Quoted())
 		switch code := source.ErrorCode(err); {
 		case err == nil, code == mysql.ER_NO_SUCH_TABLE:
 		case code == 0:
@@ -193,10 +194,10 @@ func (k *Catalog) awaitDDL(s *source.SQLSession, names map[ddl.Name]bool) error 
 }
 
 // relevant filters changed objects to the table, its database, or the scope.
-func relevant(changed map[ddl.Name]bool, scope func(string) bool, table *ddl.Name) {
-	maps.DeleteFunc(changed, func(n ddl.Name, _ bool) bool {
+func relevant(changed map[tablename.Name]bool, scope func(string) bool, table *tablename.Name) {
+	maps.DeleteFunc(changed, func(n tablename.Name, _ bool) bool {
 		if table != nil {
-			return n != *table && n != ddl.Name{Schema: table.Schema}
+			return n != *table && n != tablename.Name{Schema: table.Schema}
 		}
 		return !scope(n.Schema)
 	})
@@ -204,18 +205,18 @@ func relevant(changed map[ddl.Name]bool, scope func(string) bool, table *ddl.Nam
 
 // without discards the changed definitions. A changed table stays listed, so
 // that it is not mistaken for one that does not exist.
-func without(all map[ddl.Name]*ddl.Table, changed map[ddl.Name]bool) {
+func without(all map[tablename.Name]*ddl.Table, changed map[tablename.Name]bool) {
 	for n := range changed {
 		all[n] = tablepool.Omitted
 	}
-	maps.DeleteFunc(all, func(n ddl.Name, _ *ddl.Table) bool { return changed[ddl.Name{Schema: n.Schema}] })
+	maps.DeleteFunc(all, func(n tablename.Name, _ *ddl.Table) bool { return changed[tablename.Name{Schema: n.Schema}] })
 }
 
 // Read returns the current definitions in scope, or only that of table.
-func (k *Catalog) Read(s *source.SQLSession, scope func(string) bool, table *ddl.Name) (map[ddl.Name]*ddl.Table, error) {
-	var only map[ddl.Name]bool
+func (k *Catalog) Read(s *source.SQLSession, scope func(string) bool, table *tablename.Name) (map[tablename.Name]*ddl.Table, error) {
+	var only map[tablename.Name]bool
 	if table != nil {
-		only = map[ddl.Name]bool{*table: true}
+		only = map[tablename.Name]bool{*table: true}
 	}
 	set := k.newDefinitionSet()
 	return set.all, k.refresh(s, scope, only, set)
@@ -225,7 +226,7 @@ func (k *Catalog) Read(s *source.SQLSession, scope func(string) bool, table *ddl
 const tablesPerQuery = 500
 
 // refresh reads the stale tables and databases into set, or all if stale is nil.
-func (k *Catalog) refresh(s *source.SQLSession, scope func(string) bool, stale map[ddl.Name]bool, set *definitionSet) error {
+func (k *Catalog) refresh(s *source.SQLSession, scope func(string) bool, stale map[tablename.Name]bool, set *definitionSet) error {
 	staleTables := map[string][]string{}
 	for n := range stale {
 		staleTables[n.Schema] = append(staleTables[n.Schema], source.Literal(n.Table))
@@ -238,10 +239,12 @@ func (k *Catalog) refresh(s *source.SQLSession, scope func(string) bool, stale m
 	if err != nil {
 		return err
 	}
-	set.remove(func(n ddl.Name) bool { return stale == nil || stale[n] || stale[ddl.Name{Schema: n.Schema}] })
+	set.remove(func(n tablename.Name) bool {
+		return stale == nil || stale[n] || stale[tablename.Name{Schema: n.Schema}]
+	})
 	for i := range r.Rows() {
 		name := r.Owned(i, 0)
-		database := k.sv.Dialect().Fold(ddl.Name{Schema: name})
+		database := k.sv.Dialect().Fold(tablename.Name{Schema: name})
 		tables, whole := staleTables[database.Schema], stale == nil || stale[database]
 		if !scope(name) || !whole && tables == nil {
 			continue
@@ -285,7 +288,7 @@ func onlyTables(literals []string) string {
 
 // Each calls visit with the current definition of each table, or with nil if the server
 // does not show it. Adjacent tables of one database share their queries.
-func (k *Catalog) Each(s *source.SQLSession, tables []ddl.Name, visit func(i int, def *ddl.Table) error) error {
+func (k *Catalog) Each(s *source.SQLSession, tables []tablename.Name, visit func(i int, def *ddl.Table) error) error {
 	for next := 0; next < len(tables); {
 		database := tables[next].Schema
 		var batch []string
@@ -318,9 +321,9 @@ func (k *Catalog) readTables(s *source.SQLSession, in string, orderAll bool, set
 	if err != nil {
 		return err
 	}
-	tables := make(map[ddl.Name]*ddl.Table, r.Rows())
-	memory := map[ddl.Name]bool{} // tables of the engine whose indexes are hashes by nature
-	named := func(i int) ddl.Name { return ddl.Name{Schema: r.Owned(i, 0), Table: r.Owned(i, 1)} }
+	tables := make(map[tablename.Name]*ddl.Table, r.Rows())
+	memory := map[tablename.Name]bool{} // tables of the engine whose indexes are hashes by nature
+	named := func(i int) tablename.Name { return tablename.Name{Schema: r.Owned(i, 0), Table: r.Owned(i, 1)} }
 	for i := range r.Rows() {
 		switch kind := r.Text(i, 2); kind {
 		case "BASE TABLE", "SYSTEM VERSIONED", "SEQUENCE":
@@ -349,8 +352,8 @@ func (k *Catalog) readTables(s *source.SQLSession, in string, orderAll bool, set
 			return err
 		}
 	}
-	maps.DeleteFunc(tables, func(_ ddl.Name, t *ddl.Table) bool { return len(t.Columns) == 0 }) // the account cannot see them
-	var unordered []ddl.Name
+	maps.DeleteFunc(tables, func(_ tablename.Name, t *ddl.Table) bool { return len(t.Columns) == 0 }) // the account cannot see them
+	var unordered []tablename.Name
 	for n, t := range tables {
 		if t.RowTimes {
 			addRowTimes(t)
@@ -397,13 +400,13 @@ func (k *Catalog) Databases(hideGTIDs bool) (databases, visible []string, at eve
 }
 
 // NameList is a ddl.Tables that knows only names, to find those that a statement touches.
-type NameList map[ddl.Name]*ddl.Table
+type NameList map[tablename.Name]*ddl.Table
 
 // Lookup implements ddl.Tables.
-func (NameList) Lookup(ddl.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
+func (NameList) Lookup(tablename.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
 
 // Names implements ddl.Tables.
-func (l NameList) Names(schema string) (out []ddl.Name) {
+func (l NameList) Names(schema string) (out []tablename.Name) {
 	for n := range l {
 		if n.Table != "" && (schema == "" || n.Schema == schema) {
 			out = append(out, n)

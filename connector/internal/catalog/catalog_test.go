@@ -8,19 +8,20 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // I6: only the definitions that concurrent DDL may have changed are read again.
 func TestConcurrentDDLInvalidatesDefinitions(t *testing.T) {
-	name := func(s string) ddl.Name {
+	name := func(s string) tablename.Name {
 		schema, table, _ := strings.Cut(s, ".")
-		return ddl.Name{Schema: schema, Table: table}
+		return tablename.Name{Schema: schema, Table: table}
 	}
 	table := name("shop.t")
 	for _, c := range []struct {
 		sql   string
-		table *ddl.Name // looked up alone
-		want  string    // what is to be read again
+		table *tablename.Name // looked up alone
+		want  string          // what is to be read again
 		left  string
 	}{
 		{"ALTER TABLE elsewhere.x ADD c INT", nil, "", "big big.u shop shop.t shop.v"},
@@ -33,11 +34,11 @@ func TestConcurrentDDLInvalidatesDefinitions(t *testing.T) {
 		{"ALTER TABLE t ADD c INT", &table, "shop.t", ""},
 		{"ALTER DATABASE shop CHARACTER SET latin1", &table, "shop", ""},
 	} {
-		all := map[ddl.Name]*ddl.Table{}
+		all := map[tablename.Name]*ddl.Table{}
 		for _, n := range []string{"shop", "shop.t", "shop.v", "big", "big.u"} {
 			all[name(n)] = &ddl.Table{}
 		}
-		changed := map[ddl.Name]bool{}
+		changed := map[tablename.Name]bool{}
 		for _, n := range ddl.Touched(&ddl.Statement{Text: c.sql, Schema: "shop"}, ddl.Server{Version: 80400}, NameList(all)) {
 			changed[n] = true
 		}
@@ -49,14 +50,14 @@ func TestConcurrentDDLInvalidatesDefinitions(t *testing.T) {
 			continue
 		}
 		without(all, changed)
-		maps.DeleteFunc(all, func(_ ddl.Name, t *ddl.Table) bool { return t == tablepool.Omitted })
+		maps.DeleteFunc(all, func(_ tablename.Name, t *ddl.Table) bool { return t == tablepool.Omitted })
 		if got := sorted(maps.Keys(all)); got != c.left {
 			t.Errorf("%s: %s is left, want %s", c.sql, got, c.left)
 		}
 	}
 }
 
-func sorted(seq func(func(ddl.Name) bool)) string {
+func sorted(seq func(func(tablename.Name) bool)) string {
 	var out []string
 	for n := range seq {
 		out = append(out, n.String())

@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // GenerationExpression returns the SQL for that column of information_schema.COLUMNS, which old servers lack.
@@ -27,7 +27,7 @@ func GenerationExpression(sv *source.Server) string {
 	return "''"
 }
 
-func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[tablename.Name]*ddl.Table) error {
 	partial, err := k.columnGranted(s, tables)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[ddl
 	var doubts []ambiguity
 	shown := map[*ddl.Table][]ddl.ShownColumn{}
 	for i := range r.Rows() {
-		n := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
+		n := r.TableName(i)
 		t := tables[n]
 		if t == nil {
 			continue
@@ -91,7 +91,7 @@ func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[ddl
 }
 
 // markJSONColumns marks MariaDB's JSON columns, which are LONGTEXT with a json_valid check.
-func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map[tablename.Name]*ddl.Table) error {
 	r, err := s.Query(k.ctx, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS"+where)
 	if err != nil {
 		if source.ErrorCode(err) == mysql.ER_UNKNOWN_TABLE || source.Refused(err) {
@@ -99,9 +99,9 @@ func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map
 		}
 		return err
 	}
-	renamed := map[ddl.Name]bool{}
+	renamed := map[tablename.Name]bool{}
 	for i := range r.Rows() {
-		n, name, check := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}, r.Text(i, 2), r.Text(i, 3)
+		n, name, check := r.TableName(i), r.Text(i, 2), r.Text(i, 3)
 		t := tables[n]
 		if t == nil {
 			continue
@@ -116,12 +116,12 @@ func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map
 			}
 		}
 	}
-	return k.showCreate(s, slices.Collect(maps.Keys(renamed)), func(n ddl.Name, statement string) {
+	return k.showCreate(s, slices.Collect(maps.Keys(renamed)), func(n tablename.Name, statement string) {
 		t := tables[n]
 		for line := range strings.SplitSeq(statement, "\n") {
 			for j := range t.Columns {
 				c := &t.Columns[j]
-				if strings.HasPrefix(line, "  "+snapshot.Quote(c.Name)+" longtext ") && strings.HasSuffix(strings.TrimSuffix(line, ","), " CHECK ("+jsonCheck(c)+")") {
+				if strings.HasPrefix(line, "  "+tablename.Quote(c.Name)+" longtext ") && strings.HasSuffix(strings.TrimSuffix(line, ","), " CHECK ("+jsonCheck(c)+")") {
 					c.JSON = true
 				}
 			}
@@ -129,12 +129,12 @@ func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map
 	})
 }
 
-func showCreateTable(n ddl.Name) string { return "SHOW CREATE TABLE " + source.QuoteTable(n) }
+func showCreateTable(n tablename.Name) string { return "SHOW CREATE TABLE " + n.Quoted() }
 
 // showCreate calls visit with each table's CREATE TABLE, or "" if it is dropped or access is denied.
-func (k *Catalog) showCreate(s *source.SQLSession, tables []ddl.Name, visit func(n ddl.Name, statement string)) error {
+func (k *Catalog) showCreate(s *source.SQLSession, tables []tablename.Name, visit func(n tablename.Name, statement string)) error {
 	var failure error
-	err := s.QueryTables(k.ctx, tables, showCreateTable, func(n ddl.Name, r source.Result, err error) {
+	err := s.QueryTables(k.ctx, tables, showCreateTable, func(n tablename.Name, r source.Result, err error) {
 		switch {
 		case tableread.Transient(err) && !source.Refused(err): // a retry may succeed
 			failure = cmp.Or(failure, fmt.Errorf("reading the definition of %s: %w", n, err))
@@ -150,8 +150,8 @@ func (k *Catalog) showCreate(s *source.SQLSession, tables []ddl.Name, visit func
 // correctTimestampDefaults replaces the constant TIMESTAMP defaults, which MySQL 8 shows in
 // the time zone of the session that declared them. That opens each table, so unless now is
 // set, it leaves them to a later lookup.
-func (k *Catalog) correctTimestampDefaults(s *source.SQLSession, tables map[ddl.Name]*ddl.Table, now bool) error {
-	columns := map[ddl.Name][]*ddl.Column{}
+func (k *Catalog) correctTimestampDefaults(s *source.SQLSession, tables map[tablename.Name]*ddl.Table, now bool) error {
+	columns := map[tablename.Name][]*ddl.Column{}
 	for n, t := range tables {
 		for i := range t.Columns {
 			switch c := &t.Columns[i]; {
@@ -164,9 +164,9 @@ func (k *Catalog) correctTimestampDefaults(s *source.SQLSession, tables map[ddl.
 			}
 		}
 	}
-	return k.showCreate(s, slices.Collect(maps.Keys(columns)), func(n ddl.Name, statement string) {
+	return k.showCreate(s, slices.Collect(maps.Keys(columns)), func(n tablename.Name, statement string) {
 		for _, c := range columns[n] {
-			_, definition, _ := strings.Cut(statement, "\n  "+snapshot.Quote(c.Name)+" timestamp")
+			_, definition, _ := strings.Cut(statement, "\n  "+tablename.Quote(c.Name)+" timestamp")
 			_, literal, found := strings.Cut(definition, " DEFAULT '")
 			c.Default.Text, _, _ = strings.Cut(literal, "'")
 			if !found {
@@ -177,13 +177,13 @@ func (k *Catalog) correctTimestampDefaults(s *source.SQLSession, tables map[ddl.
 }
 
 // jsonCheck is the check that MariaDB gives to a JSON column.
-func jsonCheck(c *ddl.Column) string { return "json_valid(" + snapshot.Quote(c.Name) + ")" }
+func jsonCheck(c *ddl.Column) string { return "json_valid(" + tablename.Quote(c.Name) + ")" }
 
 // columnGranted returns the tables with column rules on which the account may
 // have only column-level grants.
-func (k *Catalog) columnGranted(s *source.SQLSession, tables map[ddl.Name]*ddl.Table) (_ map[ddl.Name]bool, err error) {
+func (k *Catalog) columnGranted(s *source.SQLSession, tables map[tablename.Name]*ddl.Table) (_ map[tablename.Name]bool, err error) {
 	var privileges *source.Privileges
-	partial := map[ddl.Name]bool{}
+	partial := map[tablename.Name]bool{}
 	for n := range tables {
 		if !k.opt.Narrowed(n) {
 			continue

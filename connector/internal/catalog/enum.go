@@ -13,9 +13,9 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // enumValues returns a column's ENUM or SET values in UTF-8, or nil if they cannot
@@ -45,14 +45,14 @@ func enumValues(c *ddl.Column) (list []string, doubtful []int) {
 
 // ambiguity lists the ambiguous ENUM or SET values of one column.
 type ambiguity struct {
-	table   ddl.Name
+	table   tablename.Name
 	column  int
 	indexes []int
 }
 
 // resolveAmbiguities asks the server for ENUM and SET values that information_schema
 // may have garbled, and warns about those that stay ambiguous.
-func (k *Catalog) resolveAmbiguities(s *source.SQLSession, doubts []ambiguity, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) resolveAmbiguities(s *source.SQLSession, doubts []ambiguity, tables map[tablename.Name]*ddl.Table) error {
 	for i := range doubts {
 		d := &doubts[i]
 		c := &tables[d.table].Columns[d.column]
@@ -73,11 +73,11 @@ func (k *Catalog) resolveAmbiguities(s *source.SQLSession, doubts []ambiguity, t
 // that the server does not reveal. A recursive CTE casts numbers to the column's
 // type, so no row needs to hold the value.
 func (k *Catalog) resolve(s *source.SQLSession, d *ambiguity, c *ddl.Column) error {
-	name, shown := snapshot.Quote(c.Name), "HEX(CONVERT(l USING utf8mb4))"
+	name, shown := tablename.Quote(c.Name), "HEX(CONVERT(l USING utf8mb4))"
 	if ofBytes(c) {
 		shown = "HEX(l)"
 	}
-	if _, err := s.Query(k.ctx, "USE "+snapshot.Quote(d.table.Schema)); err != nil && source.ErrorCode(err) == 0 { // some servers take no such query without a database
+	if _, err := s.Query(k.ctx, "USE "+tablename.Quote(d.table.Schema)); err != nil && source.ErrorCode(err) == 0 { // some servers take no such query without a database
 		return err
 	}
 	for part := range slices.Chunk(slices.Clone(d.indexes), 500) {
@@ -90,7 +90,7 @@ func (k *Catalog) resolve(s *source.SQLSession, d *ambiguity, c *ddl.Column) err
 			numbers[i] = fmt.Sprintf("SELECT %d i,CAST(%d AS UNSIGNED) n", at+1, stored) // else a DECIMAL, which has no room for the last of 64
 		}
 		r, err := s.QueryLocking(k.ctx, fmt.Sprintf("WITH RECURSIVE r(i,l) AS (SELECT 0,t.%s FROM (SELECT 1) d LEFT JOIN %s.%s t ON FALSE UNION ALL SELECT k.i,k.n FROM r JOIN (%s) k ON r.i=0) SELECT i,%s FROM r WHERE i>0",
-			name, snapshot.Quote(d.table.Schema), snapshot.Quote(d.table.Table), strings.Join(numbers, " UNION ALL "), shown))
+			name, tablename.Quote(d.table.Schema), tablename.Quote(d.table.Table), strings.Join(numbers, " UNION ALL "), shown))
 		if err != nil {
 			if source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err) { // a retry may succeed
 				return err
@@ -114,16 +114,16 @@ const sampledRows = 50_000
 // sampleValues reads the remaining ambiguous values from the table's first rows.
 // It is the only way on MySQL up to 8.4, whose CTEs do not keep an ENUM's type.
 func (k *Catalog) sampleValues(s *source.SQLSession, d *ambiguity, c *ddl.Column) error {
-	if len(d.indexes) == 0 || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
+	if len(d.indexes) == 0 || !k.opt.Captured.MatchName(d.table) {
 		return nil
 	}
-	column := snapshot.Quote(c.Name)
+	column := tablename.Quote(c.Name)
 	text := "CONVERT(" + column + " USING utf8mb4)"
 	if ofBytes(c) {
 		text = column
 	}
 	r, err := s.QueryLocking(k.ctx, fmt.Sprintf("SELECT DISTINCT n, v FROM (SELECT %s|0 n, HEX(%s) v FROM %s LIMIT %d) sample WHERE n<>0 LIMIT 1000",
-		column, text, source.QuoteTable(d.table), sampledRows))
+		column, text, d.table.Quoted(), sampledRows))
 	if err != nil && (source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err)) {
 		return err
 	}
@@ -158,7 +158,7 @@ const maxWarnings = 1000
 // warnAmbiguous warns once per column. A question mark is usually literal, so it
 // does not stop the stream.
 func (k *Catalog) warnAmbiguous(d *ambiguity, c *ddl.Column) {
-	if k.opt.Warned == nil || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
+	if k.opt.Warned == nil || !k.opt.Captured.MatchName(d.table) {
 		return
 	}
 	column := d.table.String() + "." + c.Name

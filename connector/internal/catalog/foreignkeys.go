@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // LogsCascades reports whether the SQL layer applies the foreign key actions of the server's own
@@ -23,7 +24,7 @@ func HasAction(key *foreignkey.Key) bool { return key.OnDelete != "" || key.OnUp
 // child. MariaDB and MySQL 5.7 hide the rules from accounts that only have SELECT; such keys
 // are returned without actions. covers reports whether the result has all keys of a table.
 // Each visible captured table that it does not cover has an entry.
-func (k *Catalog) References(s *source.SQLSession) (byChild map[ddl.Name][]foreignkey.Key, covers func(ddl.Name) bool, err error) {
+func (k *Catalog) References(s *source.SQLSession) (byChild map[tablename.Name][]foreignkey.Key, covers func(tablename.Name) bool, err error) {
 	privileges, err := s.ProvenPrivileges(k.ctx, k.sv)
 	if err != nil {
 		return nil, nil, err
@@ -32,8 +33,10 @@ func (k *Catalog) References(s *source.SQLSession) (byChild map[ddl.Name][]forei
 	if err != nil {
 		return nil, nil, err
 	}
-	byChild = map[ddl.Name][]foreignkey.Key{}
-	covers = func(n ddl.Name) bool { return k.opt.Captured.MatchSchema(n.Schema) && privileges.CanReadTable(k.sv, n) }
+	byChild = map[tablename.Name][]foreignkey.Key{}
+	covers = func(n tablename.Name) bool {
+		return k.opt.Captured.MatchSchema(n.Schema) && privileges.CanReadTable(k.sv, n)
+	}
 	coversAll := true
 	for _, database := range databases {
 		if !k.opt.Captured.MatchSchema(database) {
@@ -52,7 +55,7 @@ func (k *Catalog) References(s *source.SQLSession) (byChild map[ddl.Name][]forei
 		return nil, nil, err
 	}
 	for database, table := range tables {
-		n := k.sv.Dialect().Fold(ddl.Name{Schema: database, Table: table})
+		n := k.sv.Dialect().Fold(tablename.Name{Schema: database, Table: table})
 		if byChild[n] == nil && k.opt.Captured.Match(database, table) && !covers(n) {
 			byChild[n] = nil
 		}
@@ -62,7 +65,7 @@ func (k *Catalog) References(s *source.SQLSession) (byChild map[ddl.Name][]forei
 
 // readReferences adds the keys of a database. withHidden includes those whose columns the server
 // hides; they have only their child.
-func (k *Catalog) readReferences(s *source.SQLSession, database string, withHidden bool, byChild map[ddl.Name][]foreignkey.Key) error {
+func (k *Catalog) readReferences(s *source.SQLSession, database string, withHidden bool, byChild map[tablename.Name][]foreignkey.Key) error {
 	r, err := s.Query(k.ctx, "SELECT TABLE_NAME, CONSTRAINT_NAME, REFERENCED_TABLE_SCHEMA, REFERENCED_TABLE_NAME, COLUMN_NAME, REFERENCED_COLUMN_NAME"+
 		" FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL AND TABLE_SCHEMA="+source.Literal(database)+" ORDER BY ORDINAL_POSITION")
 	hasNone := r.Rows() == 0 && !withHidden
@@ -76,8 +79,8 @@ func (k *Catalog) readReferences(s *source.SQLSession, database string, withHidd
 		key := keys[c]
 		if key == nil {
 			key = &foreignkey.Key{
-				Child:  foreignkey.NewTable(database, c.table, k.sv.Caseless()),
-				Parent: foreignkey.NewTable(r.Owned(i, 2), r.Owned(i, 3), k.sv.Caseless()),
+				Child:  tablename.Name{Schema: database, Table: c.table}.Fold(k.sv.Caseless()),
+				Parent: tablename.Name{Schema: r.Owned(i, 2), Table: r.Owned(i, 3)}.Fold(k.sv.Caseless()),
 			}
 			keys[c] = key
 		}
@@ -100,11 +103,11 @@ func (k *Catalog) readReferences(s *source.SQLSession, database string, withHidd
 			key.OnDelete = onDelete
 			key.OnUpdate = onUpdate
 		case withHidden:
-			keys[c] = &foreignkey.Key{Child: foreignkey.NewTable(database, rules.Owned(i, 0), k.sv.Caseless())}
+			keys[c] = &foreignkey.Key{Child: tablename.Name{Schema: database, Table: rules.Owned(i, 0)}.Fold(k.sv.Caseless())}
 		}
 	}
 	for _, key := range keys {
-		child := ddl.Name(key.Child)
+		child := key.Child
 		byChild[child] = append(byChild[child], *key)
 		sortKeys(byChild[child])
 	}
@@ -119,9 +122,9 @@ var ErrKeysHidden = errors.New("the source hides foreign keys")
 
 // ForeignKeys calls visit with the keys of each table that have an action, or with the
 // server's error. With ErrKeysHidden, it gets the visible keys. It waits briefly for a running DDL statement on the table.
-func (k *Catalog) ForeignKeys(s *source.SQLSession, children []ddl.Name, visit func(ddl.Name, []foreignkey.Key, error)) error {
-	var denied []ddl.Name
-	err := s.QueryTables(k.ctx, children, showCreateTable, func(n ddl.Name, r source.Result, err error) {
+func (k *Catalog) ForeignKeys(s *source.SQLSession, children []tablename.Name, visit func(tablename.Name, []foreignkey.Key, error)) error {
+	var denied []tablename.Name
+	err := s.QueryTables(k.ctx, children, showCreateTable, func(n tablename.Name, r source.Result, err error) {
 		if source.Denied(err) {
 			denied = append(denied, n)
 			return
@@ -141,10 +144,10 @@ func (k *Catalog) ForeignKeys(s *source.SQLSession, children []ddl.Name, visit f
 
 // listedKeys is ForeignKeys for tables with at most column grants, which do not allow SHOW CREATE TABLE.
 // MySQL 8 lists the keys on the granted columns, earlier versions all, and MariaDB none.
-func (k *Catalog) listedKeys(s *source.SQLSession, tables []ddl.Name, visit func(ddl.Name, []foreignkey.Key, error)) error {
-	readable := map[string][]ddl.Name{}
-	probe := func(n ddl.Name) string { return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 0" }
-	err := s.QueryTables(k.ctx, tables, probe, func(n ddl.Name, _ source.Result, err error) {
+func (k *Catalog) listedKeys(s *source.SQLSession, tables []tablename.Name, visit func(tablename.Name, []foreignkey.Key, error)) error {
+	readable := map[string][]tablename.Name{}
+	probe := func(n tablename.Name) string { return "SELECT 1 FROM " + n.Quoted() + " LIMIT 0" }
+	err := s.QueryTables(k.ctx, tables, probe, func(n tablename.Name, _ source.Result, err error) {
 		if err != nil {
 			visit(n, nil, err)
 		} else {
@@ -155,7 +158,7 @@ func (k *Catalog) listedKeys(s *source.SQLSession, tables []ddl.Name, visit func
 		return err
 	}
 	for database, names := range readable {
-		listed := map[ddl.Name][]foreignkey.Key{}
+		listed := map[tablename.Name][]foreignkey.Key{}
 		if err := k.readReferences(s, database, true, listed); err != nil {
 			return err
 		}
@@ -179,7 +182,7 @@ func sortKeys(keys []foreignkey.Key) {
 }
 
 // ColumnPositions returns the positions, from 1, of the visible columns by lowercase name.
-func (k *Catalog) ColumnPositions(s *source.SQLSession, n ddl.Name) (map[string]int, error) {
+func (k *Catalog) ColumnPositions(s *source.SQLSession, n tablename.Name) (map[string]int, error) {
 	r, err := s.Query(k.ctx, "SELECT COLUMN_NAME, ORDINAL_POSITION FROM information_schema.COLUMNS WHERE TABLE_SCHEMA="+source.Literal(n.Schema)+" AND TABLE_NAME="+source.Literal(n.Table))
 	positions := map[string]int{}
 	for i := 0; err == nil && i < r.Rows(); i++ {
@@ -197,7 +200,7 @@ var (
 )
 
 // parseForeignKeys reads the output of SHOW CREATE TABLE.
-func parseForeignKeys(child ddl.Name, statement string, srv ddl.Server) (keys []foreignkey.Key) {
+func parseForeignKeys(child tablename.Name, statement string, srv ddl.Server) (keys []foreignkey.Key) {
 	names := func(list string) []string {
 		all := namePattern.FindAllString(list, -1)
 		for i, name := range all {
@@ -215,7 +218,7 @@ func parseForeignKeys(child ddl.Name, statement string, srv ddl.Server) (keys []
 			return ""
 		}
 		parent := append([]string{child.Schema}, names(m[2])...)
-		key := foreignkey.Key{Child: foreignkey.Table(child), Parent: foreignkey.Table(srv.Fold(ddl.Name{Schema: parent[len(parent)-2], Table: parent[len(parent)-1]})),
+		key := foreignkey.Key{Child: child, Parent: srv.Fold(tablename.Name{Schema: parent[len(parent)-2], Table: parent[len(parent)-1]}),
 			Columns: names(strings.ToLower(m[1])), ParentColumns: names(strings.ToLower(m[3])), OnDelete: action("DELETE"), OnUpdate: action("UPDATE")}
 		if HasAction(&key) && len(key.Columns) == len(key.ParentColumns) {
 			keys = append(keys, key)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 var withForeignKeys = strings.ReplaceAll(`CREATE TABLE ~c~ (
@@ -17,13 +18,13 @@ var withForeignKeys = strings.ReplaceAll(`CREATE TABLE ~c~ (
 )`, "~", "`")
 
 func TestParseForeignKeys(t *testing.T) {
-	child := foreignkey.Table{Schema: "db", Table: "c"}
+	child := tablename.Name{Schema: "db", Table: "c"}
 	want := []foreignkey.Key{
-		{Child: child, Parent: foreignkey.Table{Schema: "o.db", Table: "p"}, Columns: []string{"a", "b`)"}, ParentColumns: []string{"x", "y"},
+		{Child: child, Parent: tablename.Name{Schema: "o.db", Table: "p"}, Columns: []string{"a", "b`)"}, ParentColumns: []string{"x", "y"},
 			OnDelete: foreignkey.SetNull, OnUpdate: foreignkey.Cascade},
 		{Child: child, Parent: child, Columns: []string{"a"}, ParentColumns: []string{"id"}, OnDelete: foreignkey.Cascade},
 	}
-	if got := parseForeignKeys(ddl.Name(child), withForeignKeys, ddl.Server{}); !reflect.DeepEqual(got, want) {
+	if got := parseForeignKeys(tablename.Name(child), withForeignKeys, ddl.Server{}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -31,7 +32,7 @@ func TestParseForeignKeys(t *testing.T) {
 func FuzzParseForeignKeys(f *testing.F) {
 	f.Add(withForeignKeys)
 	f.Fuzz(func(t *testing.T, statement string) {
-		for _, key := range parseForeignKeys(ddl.Name{Schema: "db", Table: "c"}, statement, ddl.Server{}) {
+		for _, key := range parseForeignKeys(tablename.Name{Schema: "db", Table: "c"}, statement, ddl.Server{}) {
 			if len(key.Columns) != len(key.ParentColumns) || key.OnDelete+key.OnUpdate == "" {
 				t.Errorf("%+v", key)
 			}

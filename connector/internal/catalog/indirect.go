@@ -3,8 +3,8 @@ package catalog
 import (
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // WritesIndirectly implements binlog.Options.WritesIndirectly, as far as the
@@ -35,7 +35,7 @@ const (
 )
 
 // KindOf returns the current kind of a table.
-func (k *Catalog) KindOf(s *source.SQLSession, n ddl.Name) (Kind, error) {
+func (k *Catalog) KindOf(s *source.SQLSession, n tablename.Name) (Kind, error) {
 	visible, err := s.SeesTriggers(k.ctx, k.sv, n)
 	if err != nil {
 		return Hidden, err

@@ -8,12 +8,12 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // readIndexes reads primary and unique keys, and adds the hidden columns of
 // functional indexes and of MariaDB's long hash keys.
-func (k *Catalog) readIndexes(s *source.SQLSession, where string, tables map[ddl.Name]*ddl.Table, memory map[ddl.Name]bool) error {
+func (k *Catalog) readIndexes(s *source.SQLSession, where string, tables map[tablename.Name]*ddl.Table, memory map[tablename.Name]bool) error {
 	expression := "''"
 	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80013 {
 		expression = "EXPRESSION"
@@ -24,7 +24,7 @@ func (k *Catalog) readIndexes(s *source.SQLSession, where string, tables map[ddl
 		return err
 	}
 	for i := range r.Rows() {
-		n := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
+		n := r.TableName(i)
 		t := tables[n]
 		if t == nil {
 			continue
@@ -59,8 +59,8 @@ func (k *Catalog) readIndexes(s *source.SQLSession, where string, tables map[ddl
 
 // UniqueKey returns the columns of the first unique key over whole NOT NULL
 // columns, or nil. It is the Key of snapshot rows under FULL metadata.
-func (k *Catalog) UniqueKey(s *source.SQLSession, n ddl.Name) ([]string, error) {
-	r, err := s.Query(k.ctx, "SHOW INDEX FROM "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
+func (k *Catalog) UniqueKey(s *source.SQLSession, n tablename.Name) ([]string, error) {
+	r, err := s.Query(k.ctx, "SHOW INDEX FROM "+n.Quoted())
 	if err != nil {
 		return nil, err
 	}
@@ -132,10 +132,10 @@ func isRowEnd(t *ddl.Table, column string) bool {
 
 // orderKeys sorts unique keys into the server's order, which only SHOW INDEX
 // guarantees. They stay unordered if the table is gone or access is denied.
-func (k *Catalog) orderKeys(s *source.SQLSession, names []ddl.Name, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) orderKeys(s *source.SQLSession, names []tablename.Name, tables map[tablename.Name]*ddl.Table) error {
 	var failure error
-	show := func(n ddl.Name) string { return "SHOW INDEX FROM " + source.QuoteTable(n) }
-	err := s.QueryTables(k.ctx, names, show, func(n ddl.Name, r source.Result, err error) {
+	show := func(n tablename.Name) string { return "SHOW INDEX FROM " + n.Quoted() }
+	err := s.QueryTables(k.ctx, names, show, func(n tablename.Name, r source.Result, err error) {
 		if err != nil {
 			if failure == nil && !source.Refused(err) {
 				failure = fmt.Errorf("reading the keys of %s: %w", n, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 // Identical definitions count once. Tables that are not captured are kept while
 // there is room, because online schema change tools rename them to captured names.
 type definitionSet struct {
-	all          map[ddl.Name]*ddl.Table
+	all          map[tablename.Name]*ddl.Table
 	pool         tablepool.Pool
 	nameBytes    int
 	captured     *tablefilter.Filter
@@ -36,18 +37,18 @@ type definitionSet struct {
 }
 
 func (k *Catalog) newDefinitionSet() *definitionSet {
-	return &definitionSet{all: map[ddl.Name]*ddl.Table{}, captured: k.opt.Captured, canLogNames: k.sv.Vars["binlog_row_metadata"] != ""}
+	return &definitionSet{all: map[tablename.Name]*ddl.Table{}, captured: k.opt.Captured, canLogNames: k.sv.Vars["binlog_row_metadata"] != ""}
 }
 
-func (d *definitionSet) needs(n ddl.Name) bool {
-	return n.Table == "" || d.captured.Match(n.Schema, n.Table)
+func (d *definitionSet) needs(n tablename.Name) bool {
+	return n.Table == "" || d.captured.MatchName(n)
 }
 
 func (d *definitionSet) full() bool {
 	return d.pool.Columns > tablepool.MaxColumns || d.pool.Bytes+d.nameBytes > tablepool.MaxBytes
 }
 
-func (d *definitionSet) add(n ddl.Name, t *ddl.Table) error {
+func (d *definitionSet) add(n tablename.Name, t *ddl.Table) error {
 	if d.capturedOnly && !d.needs(n) {
 		t = tablepool.Omitted
 	}
@@ -70,7 +71,7 @@ func (d *definitionSet) add(n ddl.Name, t *ddl.Table) error {
 	return nil
 }
 
-func (d *definitionSet) remove(match func(ddl.Name) bool) {
+func (d *definitionSet) remove(match func(tablename.Name) bool) {
 	for n := range d.all {
 		if match(n) {
 			delete(d.all, n)

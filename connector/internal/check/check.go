@@ -9,7 +9,6 @@ import (
 	"log/slog"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
@@ -23,6 +22,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Checker checks the source of one destination. It is safe for concurrent use.
@@ -53,7 +53,7 @@ type Definitions interface {
 	Catalog(ctx context.Context, addr string, sv *source.Server) *catalog.Catalog
 
 	// ReadProbe returns a query that is denied if the account cannot capture a table.
-	ReadProbe(sv *source.Server, table ddl.Name) string
+	ReadProbe(sv *source.Server, table tablename.Name) string
 
 	// UnloggedCascades returns the foreign keys whose actions may be missing from the binlog.
 	// It calls denied for each parent table that the account cannot read.

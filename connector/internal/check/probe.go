@@ -5,21 +5,21 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const retryHint = "look for locks and load on the source with SHOW PROCESSLIST, and run check again"
 
 // probe opens tables, and calls visit with each lasting result. It reports how many
 // tables have none.
-func (k *inspection) probe(ctx context.Context, tables []ddl.Name, visit func(ddl.Name, error)) error {
+func (k *inspection) probe(ctx context.Context, tables []tablename.Name, visit func(tablename.Name, error)) error {
 	unchecked := len(tables)
 	var causes []string
-	statement := func(n ddl.Name) string { return k.c.Definitions.ReadProbe(k.sv, n) }
-	err := k.s.QueryTables(ctx, tables, statement, func(n ddl.Name, _ source.Result, err error) {
+	statement := func(n tablename.Name) string { return k.c.Definitions.ReadProbe(k.sv, n) }
+	err := k.s.QueryTables(ctx, tables, statement, func(n tablename.Name, _ source.Result, err error) {
 		switch {
 		case errors.Is(err, source.ErrNotAsked):
 		case source.Locked(err):

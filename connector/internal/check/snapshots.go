@@ -5,12 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // CheckSnapshots checks at every address that the captured tables matching
@@ -35,11 +34,11 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 	}
 	captured, wanted := k.c.tables(k.sv), tables.For(k.sv.Caseless())
 	seen := map[string]bool{}
-	var selected []ddl.Name
+	var selected []tablename.Name
 	var plain []string
 	for i := range r.Rows() {
-		name := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
-		if !captured.Match(name.Schema, name.Table) || !wanted.Match(name.Schema, name.Table) {
+		name := r.TableName(i)
+		if !captured.MatchName(name) || !wanted.MatchName(name) {
 			continue
 		}
 		seen[strings.ToLower(name.Schema)] = true
@@ -89,9 +88,9 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 }
 
 // readableForSnapshots reports the tables that cannot be opened, and counts those that can.
-func (k *inspection) readableForSnapshots(ctx context.Context, tables []ddl.Name) (readable int, err error) {
+func (k *inspection) readableForSnapshots(ctx context.Context, tables []tablename.Name) (readable int, err error) {
 	var grants []string
-	err = k.probe(ctx, tables, func(name ddl.Name, err error) {
+	err = k.probe(ctx, tables, func(name tablename.Name, err error) {
 		switch {
 		case err == nil:
 			readable++
@@ -116,7 +115,7 @@ func (k *inspection) nothingToSnapshot(ctx context.Context, database string, may
 	case may.CanReadDatabase(k.sv.Folded(database)):
 		k.add(Warning, "check tables and snapshot.tables", "no table of database %s is selected for snapshots: none matches, or the database does not exist", database)
 	default:
-		k.add(Warning, k.spellingOr(ctx, "GRANT SELECT ON "+snapshot.Quote(database)+".* TO "+k.c.Diag.AccountName()+";"),
+		k.add(Warning, k.spellingOr(ctx, "GRANT SELECT ON "+tablename.Quote(database)+".* TO "+k.c.Diag.AccountName()+";"),
 			"no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", database, k.c.User)
 	}
 }
@@ -134,16 +133,16 @@ func (k *inspection) commitVisibility() {
 }
 
 // keyless returns the tables without a key that allows reading in chunks.
-func (k *inspection) keyless(ctx context.Context, tables []ddl.Name) (names []string, err error) {
+func (k *inspection) keyless(ctx context.Context, tables []tablename.Name) (names []string, err error) {
 	listed := map[string]bool{}
-	keyed := map[ddl.Name]bool{}
+	keyed := map[tablename.Name]bool{}
 	for _, n := range tables {
 		if !listed[n.Schema] {
 			listed[n.Schema] = true
 			query := "SELECT MIN(TABLE_NAME), INDEX_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA=" + source.Literal(n.Schema) +
 				" GROUP BY HEX(TABLE_NAME), INDEX_NAME HAVING SUM(NULLABLE='YES')=0 AND (INDEX_NAME='PRIMARY' OR SUM(SUB_PART IS NOT NULL)=0)"
 			err := k.s.Each(ctx, query, func(table string) bool {
-				keyed[ddl.Name{Schema: n.Schema, Table: table}] = true
+				keyed[tablename.Name{Schema: n.Schema, Table: table}] = true
 				return true
 			})
 			if err != nil {

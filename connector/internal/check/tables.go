@@ -7,15 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // tables checks the table patterns and the tables that they capture.
@@ -32,12 +31,12 @@ func (k *inspection) tables(ctx context.Context) error {
 	filter := k.c.tables(k.sv)
 	missingGrants := privileges.MissingGrants(filter, filter, k.c.Diag.AccountName())
 	namesGrantedDatabases := len(filter.Schemas()) > 0 && len(missingGrants) == 0
-	var captured []ddl.Name
+	var captured []tablename.Name
 	seesTables := false
 	for database, table := range all {
 		seesTables = seesTables || !tablefilter.IsSystem(database)
 		if filter.Match(database, table) {
-			captured = append(captured, ddl.Name{Schema: database, Table: table})
+			captured = append(captured, tablename.Name{Schema: database, Table: table})
 		}
 	}
 	unmet := filter.Unmet(all)
@@ -91,14 +90,14 @@ func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpa
 
 // selectPrivileges checks that the account can see complete definitions. The
 // server silently omits other tables and columns from information_schema.
-func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Privileges, captured []ddl.Name, missingGrants []string) error {
+func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Privileges, captured []tablename.Name, missingGrants []string) error {
 	severity, effect := Warning, "types that the binlog does not record (tinyint(1); on MariaDB UUID, INET and JSON) are published as their storage types"
 	if k.c.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
 		severity, effect = Error, "column names cannot be read, so a change to such a table stops the destination"
 	}
 	var visible []tablefilter.Range
 	var partial, grants []string
-	var uncovered []ddl.Name
+	var uncovered []tablename.Name
 	for _, name := range captured {
 		table := tablefilter.One(k.sv.Folded(name.Schema), k.sv.Folded(name.Table))
 		visible = append(visible, table)
@@ -106,7 +105,7 @@ func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Pr
 			uncovered = append(uncovered, name)
 		}
 	}
-	err := k.probe(ctx, uncovered, func(name ddl.Name, err error) {
+	err := k.probe(ctx, uncovered, func(name tablename.Name, err error) {
 		if source.Denied(err) {
 			partial = append(partial, name.String())
 			grants = append(grants, k.c.Diag.GrantOn(name))
@@ -136,7 +135,7 @@ func (k *inspection) spellingOr(ctx context.Context, grants string) string {
 	visible, _ := k.s.Databases(ctx) // without them, the grants are the best advice
 	for _, written := range k.c.Tables.Schemas() {
 		i := slices.IndexFunc(visible, func(name string) bool { return strings.EqualFold(name, written) })
-		if i >= 0 && !k.sv.Caseless() && !slices.Contains(visible, written) && strings.Contains(grants, snapshot.Quote(written)+".") {
+		if i >= 0 && !k.sv.Caseless() && !slices.Contains(visible, written) && strings.Contains(grants, tablename.Quote(written)+".") {
 			return fmt.Sprintf("write %s instead of %s in tables; the source's names are case-sensitive", visible[i], written)
 		}
 	}
@@ -165,7 +164,7 @@ func (k *inspection) cascades(ctx context.Context) error {
 	k.deniedKeys(hidden, "column grants hide foreign keys, so cascades into these tables go unnoticed")
 	var affected []string
 	for _, key := range graph.All {
-		if k.c.tables(k.sv).Match(key.Child.Schema, key.Child.Table) {
+		if k.c.tables(k.sv).MatchName(key.Child) {
 			affected = append(affected, key.Child.String())
 		}
 	}

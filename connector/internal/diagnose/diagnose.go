@@ -18,11 +18,11 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // classified attaches one of package event's errors to a stop, so that callers
@@ -97,7 +97,7 @@ func (d *Diagnoser) AccountName() string {
 // limited to their databases if the patterns name them.
 func (d *Diagnoser) selectGrants() (all []string) {
 	for _, name := range d.Tables.Schemas() {
-		all = append(all, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+d.AccountName())
+		all = append(all, "GRANT SELECT ON "+tablename.Quote(name)+".* TO "+d.AccountName())
 	}
 	if len(all) == 0 {
 		return []string{"GRANT SELECT ON *.* TO " + d.AccountName()}

@@ -6,9 +6,9 @@ import (
 	"regexp"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // KnownServer returns the server of the last login, for choosing a remedy.
@@ -38,8 +38,8 @@ func Names(names []string) string {
 }
 
 // GrantOn returns the statement that lets our account read a table.
-func (d *Diagnoser) GrantOn(table ddl.Name) string {
-	return "GRANT SELECT ON " + source.QuoteTable(table) + " TO " + d.AccountName()
+func (d *Diagnoser) GrantOn(table tablename.Name) string {
+	return "GRANT SELECT ON " + table.Quoted() + " TO " + d.AccountName()
 }
 
 // LearnServer records the server of a login, whose kind selects the remedies.

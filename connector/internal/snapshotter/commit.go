@@ -124,7 +124,7 @@ func (t *task) commit(s *Stream, rows *tableread.Chunk, read int, next tableStat
 		t.reportDone(table)
 		delete(t.vanished, table.name)
 		delete(s.definitions, table.name)
-		s.keyless.finish(fold(table.name.Schema, table.name.Table, s.Caseless))
+		s.keyless.finish(table.name.Fold(s.Caseless))
 	}
 	return nil
 }

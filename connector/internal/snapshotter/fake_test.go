@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 )
 
@@ -28,7 +29,7 @@ const imageSize = 9
 
 var binlogEnd = event.Position{File: "binlog.000001", Offset: 4, ServerUUID: "1"}
 
-func shop(table string) ddl.Name { return ddl.Name{Schema: "shop", Table: table} }
+func shop(table string) tablename.Name { return tablename.Name{Schema: "shop", Table: table} }
 
 func upTo(n int) (ids []int) {
 	for id := range n {
@@ -147,7 +148,7 @@ func (f *fakeSource) statement(sql string) {
 	f.emit(&event.Event{Kind: event.DDL, Txn: &event.Txn{}, Raw: []byte(sql), Stmt: ddl.Describe(&ddl.Statement{Text: sql, Schema: "shop"}, ddl.Server{Version: 80400})})
 }
 
-func (f *fakeSource) List(_ context.Context, _ string, wanted *tablefilter.Filter) (names []ddl.Name, _ []string, _ error) {
+func (f *fakeSource) List(_ context.Context, _ string, wanted *tablefilter.Filter) (names []tablename.Name, _ []string, _ error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, table := range slices.Sorted(maps.Keys(f.tables)) {
@@ -163,8 +164,8 @@ func (f *fakeSource) Empty(ctx context.Context, uuid string, _ *tablefilter.Filt
 	return len(names) == 0, err
 }
 
-func (f *fakeSource) Estimate(_ context.Context, _ string, names []ddl.Name) map[ddl.Name]int64 {
-	estimates := map[ddl.Name]int64{}
+func (f *fakeSource) Estimate(_ context.Context, _ string, names []tablename.Name) map[tablename.Name]int64 {
+	estimates := map[tablename.Name]int64{}
 	for _, name := range names { // no hook has run yet
 		estimates[name] = int64(len(f.tables[name.Table]))
 	}

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -35,11 +35,11 @@ type job struct {
 
 	listed     bool
 	listedAt   int64 // progress.Noted when the tables were listed
-	pending    []ddl.Name
+	pending    []tablename.Name
 	active     []*table
-	finished   map[ddl.Name]bool
-	vanished   map[ddl.Name]int // how often a listed table was not found
-	estimates  map[ddl.Name]int64
+	finished   map[tablename.Name]bool
+	vanished   map[tablename.Name]int // how often a listed table was not found
+	estimates  map[tablename.Name]int64
 	grants     []string     // missing privileges
 	recipients RecipientsOf // nil if all recipients get all tables
 
@@ -67,7 +67,7 @@ func newJob(r *Runner, request snapshot.Request, saved snapshot.Progress, stop c
 	j := &job{
 		Runner: r, request: request, log: r.Logger.With("snapshot", request.ID), stop: stop,
 		reading: make(chan struct{}, r.Limits.Workers), large: make(chan struct{}, 1), changed: sync.NewCond(&r.mu),
-		finished: map[ddl.Name]bool{}, vanished: map[ddl.Name]int{}, speed: newSpeed(saved.Rows),
+		finished: map[tablename.Name]bool{}, vanished: map[tablename.Name]int{}, speed: newSpeed(saved.Rows),
 	}
 	message := "snapshot started"
 	if saved.Begun() {

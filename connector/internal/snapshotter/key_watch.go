@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/removal"
 )
 
@@ -32,7 +32,7 @@ type keyWatch struct {
 	closed     atomic.Bool
 
 	stream   *Stream
-	table    ddl.Name
+	table    tablename.Name
 	changed  map[string]bool // by identity; true if the stream has only part of the row
 	bytes    int
 	updates  updates
@@ -61,7 +61,7 @@ func (w *keyWatch) observe(e *event.Event) {
 		if w.guard != nil {
 			w.guard.Observe(e)
 		}
-		if sameTable(w.table, e.Table.Schema, e.Table.Name, w.caseless) {
+		if sameTable(w.table, e.Table.TableName(), w.caseless) {
 			w.observeRows(e)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -87,7 +88,7 @@ func TestKeyWatch(t *testing.T) {
 		{name: "capitals are another table", events: []*event.Event{rowEvent(capitals, event.Insert, event.Images{After: all}, image(2, 9))}, left: "1 2 3"},
 		{name: "capitals", caseless: true, events: []*event.Event{rowEvent(capitals, event.Insert, event.Images{After: all}, image(2, 9))}, left: "1 3"},
 		{name: "altered", events: []*event.Event{statement(event.Change{Action: event.ActionAlter, Object: event.ObjectTable, Schema: "shop", Name: "stock"})}, again: "a statement may have changed the table"},
-		{name: "renamed away", events: []*event.Event{statement(event.Change{Action: event.ActionRename, Object: event.ObjectTable, Schema: "shop", Name: "x", Old: event.Name{Schema: "shop", Name: "stock"}})},
+		{name: "renamed away", events: []*event.Event{statement(event.Change{Action: event.ActionRename, Object: event.ObjectTable, Schema: "shop", Name: "x", Old: tablename.Name{Schema: "shop", Table: "stock"}})},
 			again: "a statement may have changed the table"},
 		{name: "database dropped", events: []*event.Event{statement(event.Change{Action: event.ActionDrop, Object: event.ObjectDatabase, Schema: "shop"})}, again: "a statement may have changed the table"},
 		{name: "another one altered", events: []*event.Event{statement(event.Change{Action: event.ActionAlter, Object: event.ObjectTable, Schema: "shop", Name: "other"})}, left: "1 2 3"},
@@ -176,7 +177,7 @@ func TestBrought(t *testing.T) {
 	} {
 		var names []string
 		st := ddl.Describe(&ddl.Statement{Text: sql, Schema: "shop"}, ddl.Server{MariaDB: true, Version: 110800})
-		if !st.Brought(func(_, name string) { names = append(names, name) }) && mayMoveRows([]byte(sql)) {
+		if !st.Brought(func(name tablename.Name) { names = append(names, name.Table) }) && mayMoveRows([]byte(sql)) {
 			names = append(names, "all")
 		}
 		if got := strings.Join(names, " "); got != want {

@@ -28,7 +28,7 @@ func (t *task) scanWith(ctx context.Context, connections *tableread.Scan) error 
 	for begin := time.Now(); ; {
 		scan := &keylessScan{task: t}
 		w, err := t.startKeyWatch(ctx, func(s *Stream, w *keyWatch) {
-			scan.counts = s.keyless.begin(fold(w.table.Schema, w.table.Table, s.Caseless), t.request.ID)
+			scan.counts = s.keyless.begin(w.table.Fold(s.Caseless), t.request.ID)
 		})
 		if err != nil {
 			return err

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // listTables queues the tables that remain to be read, and reports whether all
@@ -19,15 +19,15 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 	j.mu.Lock()
 	first, noted := !j.listed, j.progress.Noted
 	j.mu.Unlock()
-	var names, visible []ddl.Name // visible includes those that no recipient publishes
+	var names, visible []tablename.Name // visible includes those that no recipient publishes
 	var grants []string
 	var recipients RecipientsOf
 	var empty bool // the application has not created its tables yet
-	var estimates map[ddl.Name]int64
+	var estimates map[tablename.Name]int64
 	if repair := j.request.Repair; repair != nil {
-		names = []ddl.Name{nameOf(repair.Table)}
+		names = []tablename.Name{tablename.Name(repair.Table)}
 		visible = names
-		estimates = map[ddl.Name]int64{names[0]: int64(repair.Len())}
+		estimates = map[tablename.Name]int64{names[0]: int64(repair.Len())}
 	} else {
 		scope, err := newScope(&j.request)
 		if err != nil {
@@ -70,7 +70,7 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 		}
 		j.estimates = estimates
 		for _, name := range names { // an earlier process started the tables in this order
-			j.finished[name] = j.progress.Upto != nil && !j.progress.Upto.Before(tableOf(name))
+			j.finished[name] = j.progress.Upto != nil && !j.progress.Upto.Before(snapshot.SavedName(name))
 		}
 	}
 	j.listed, j.listedAt = true, noted
@@ -83,18 +83,18 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 // includeDenied adds the tables that a pattern names without wildcards, but that the source hides
 // for lack of a grant. They then fail and are retried like any other, so it removes their grants
 // from those of the omitted tables.
-func (j *job) includeDenied(ctx context.Context, reader Reader, source *Source, scope scope, visible []ddl.Name, grants []string) ([]ddl.Name, []string, error) {
+func (j *job) includeDenied(ctx context.Context, reader Reader, source *Source, scope scope, visible []tablename.Name, grants []string) ([]tablename.Name, []string, error) {
 	if len(grants) == 0 {
 		return visible, grants, nil
 	}
-	var listed []tablefilter.Names
+	var listed []tablename.Name
 	for _, n := range visible {
-		listed = append(listed, tablefilter.Names{Schema: n.Schema, Table: n.Table})
+		listed = append(listed, n)
 	}
-	var hidden []ddl.Name
+	var hidden []tablename.Name
 	for _, n := range tablefilter.Unlisted(listed, j.Captured.Patterns(), j.request.Tables, slices.Concat(j.request.Scope()...)) {
-		if j.Captured.For(source.Caseless).Match(n.Schema, n.Table) && scope.match(n.Schema, n.Table, source.Caseless) {
-			hidden = append(hidden, ddl.Name{Schema: n.Schema, Table: n.Table})
+		if j.Captured.For(source.Caseless).MatchName(n) && scope.match(n.WithCaseless(source.Caseless)) {
+			hidden = append(hidden, n)
 		}
 	}
 	if len(hidden) == 0 {
@@ -105,13 +105,15 @@ func (j *job) includeDenied(ctx context.Context, reader Reader, source *Source, 
 		visible = append(visible, name)
 		grants = slices.DeleteFunc(grants, func(g string) bool { return g == grant })
 	}
-	slices.SortFunc(visible, tableread.CompareNames)
+	slices.SortFunc(visible, tablename.Compare)
 	return visible, grants, err
 }
 
 // selectTables returns the tables that some recipient gets.
-func (j *job) selectTables(ctx context.Context, scope scope, visible []ddl.Name, caseless bool) (names []ddl.Name, recipients RecipientsOf, err error) {
-	names = slices.DeleteFunc(slices.Clone(visible), func(n ddl.Name) bool { return !scope.match(n.Schema, n.Table, caseless) })
+func (j *job) selectTables(ctx context.Context, scope scope, visible []tablename.Name, caseless bool) (names []tablename.Name, recipients RecipientsOf, err error) {
+	names = slices.DeleteFunc(slices.Clone(visible), func(n tablename.Name) bool {
+		return !scope.match(n.WithCaseless(caseless))
+	})
 	if j.HeldBack != nil {
 		names = slices.DeleteFunc(names, j.HeldBack(j.request.Recipients(), caseless))
 	}
@@ -119,7 +121,7 @@ func (j *job) selectTables(ctx context.Context, scope scope, visible []ddl.Name,
 		recipients, err = j.Recipients(ctx, &j.request, caseless)
 	}
 	if recipients != nil {
-		names = slices.DeleteFunc(names, func(n ddl.Name) bool {
+		names = slices.DeleteFunc(names, func(n tablename.Name) bool {
 			_, ok := recipients(n)
 			return !ok
 		})
@@ -129,7 +131,7 @@ func (j *job) selectTables(ctx context.Context, scope scope, visible []ddl.Name,
 
 // clientsOf returns the recipients of a table's chunks, or none for all. A table that was begun
 // under other settings is finished for all recipients of the request.
-func (j *job) clientsOf(name ddl.Name) []string {
+func (j *job) clientsOf(name tablename.Name) []string {
 	if j.recipients != nil {
 		if clients, ok := j.recipients(name); ok {
 			return clients
@@ -139,18 +141,18 @@ func (j *job) clientsOf(name ddl.Name) []string {
 }
 
 // queue sets the pending tables: unread ones first, then those to read again.
-func (j *job) queue(names []ddl.Name) {
-	again := map[ddl.Name]bool{}
+func (j *job) queue(names []tablename.Name) {
+	again := map[tablename.Name]bool{}
 	for _, t := range j.progress.Again {
-		again[fold(t.Schema, t.Name, j.caseless)] = true
+		again[tablename.Name(t).Fold(j.caseless)] = true
 	}
-	var unread, reread []ddl.Name
+	var unread, reread []tablename.Name
 	for _, name := range names {
 		switch {
 		case slices.ContainsFunc(j.active, func(t *table) bool { return t.name == name }):
 		case !j.finished[name]:
 			unread = append(unread, name)
-		case again[fold(name.Schema, name.Table, j.caseless)]:
+		case again[name.Fold(j.caseless)]:
 			reread = append(reread, name)
 		}
 	}
@@ -158,7 +160,7 @@ func (j *job) queue(names []ddl.Name) {
 }
 
 // checkCoverage reports what the request would otherwise omit silently.
-func (j *job) checkCoverage(names []ddl.Name, empty bool) error {
+func (j *job) checkCoverage(names []tablename.Name, empty bool) error {
 	grants := strings.Join(j.grants, "; ")
 	if empty && len(names) == 0 && grants == "" {
 		j.log.Info("source has no tables to snapshot yet", "hint", "the rows of new tables arrive through the binlog")
@@ -181,7 +183,7 @@ func (j *job) checkCoverage(names []ddl.Name, empty bool) error {
 		j.log.Warn("snapshot matches no visible table", "tables", j.request.Tables, "hint", grants)
 	}
 	for _, table := range slices.Sorted(maps.Keys(j.request.Where)) {
-		if !slices.ContainsFunc(names, func(n ddl.Name) bool { return sameName(table, n.String(), j.caseless) }) {
+		if !slices.ContainsFunc(names, func(n tablename.Name) bool { return sameName(table, n.String(), j.caseless) }) {
 			j.log.Warn("snapshot condition matches no visible table", "table", table, "hint", grants)
 		}
 	}
@@ -197,7 +199,7 @@ func (j *job) warning() string {
 }
 
 // condition returns the requested condition for a table, or "".
-func (j *job) condition(name ddl.Name) string {
+func (j *job) condition(name tablename.Name) string {
 	where := j.request.Where
 	if text, ok := where[name.String()]; ok || !j.caseless {
 		return text

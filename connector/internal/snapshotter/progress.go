@@ -8,14 +8,14 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // table is a table that is being read.
 type table struct {
-	name ddl.Name
+	name tablename.Name
 	tableState
 
 	sizer      tableread.Sizer
@@ -49,10 +49,6 @@ func (t *tableState) replace(old *span, with ...*span) []*span {
 	return slices.Concat(t.spans[:i], with, t.spans[i+1:])
 }
 
-func nameOf(t snapshot.Table) ddl.Name { return ddl.Name{Schema: t.Schema, Table: t.Name} }
-
-func tableOf(n ddl.Name) snapshot.Table { return snapshot.Table{Schema: n.Schema, Name: n.Table} }
-
 // upgrade converts the progress of versions that read one table at a time.
 func upgrade(p snapshot.Progress) snapshot.Progress {
 	if p.Table != nil {
@@ -80,20 +76,20 @@ func (j *job) restore(saved snapshot.Progress) {
 		for _, r := range p.Ranges {
 			state.spans = append(state.spans, &span{Range: r})
 		}
-		j.activate(nameOf(p.Table), state)
+		j.activate(tablename.Name(p.Table), state)
 	}
 }
 
 // activate starts or resumes a table.
-func (j *job) activate(name ddl.Name, state tableState) *table {
+func (j *job) activate(name tablename.Name, state tableState) *table {
 	j.log.Debug("snapshot table started", "table", name.String(), "resumed", len(state.spans) > 0)
 	if len(state.spans) == 0 {
 		state.spans = []*span{{}}
 	}
 	t := &table{name: name, tableState: state, sizer: tableread.NewSizer(int(j.Limits.ChunkBytes), j.ChunkRows), speed: newSpeed(state.rows)}
 	j.active = append(j.active, t)
-	if last := j.progress.Upto; last == nil || last.Before(tableOf(name)) {
-		j.progress.Upto = new(tableOf(name))
+	if last := j.progress.Upto; last == nil || last.Before(snapshot.SavedName(name)) {
+		j.progress.Upto = new(snapshot.SavedName(name))
 	}
 	return t
 }
@@ -111,10 +107,12 @@ func (j *job) progressWith(changed *table, next tableState) snapshot.Progress {
 		}
 		if len(state.spans) == 0 {
 			p.Done++
-			p.Again = slices.DeleteFunc(slices.Clone(p.Again), func(a snapshot.Table) bool { return sameTable(t.name, a.Schema, a.Name, j.caseless) })
+			p.Again = slices.DeleteFunc(slices.Clone(p.Again), func(a snapshot.SavedName) bool {
+				return sameTable(t.name, tablename.Name(a), j.caseless)
+			})
 			continue
 		}
-		saved := snapshot.TableProgress{Table: tableOf(t.name), Key: state.key, Rows: state.rows, Offset: state.offset}
+		saved := snapshot.TableProgress{Table: snapshot.SavedName(t.name), Key: state.key, Rows: state.rows, Offset: state.offset}
 		for _, s := range state.spans {
 			saved.Ranges = append(saved.Ranges, s.Range)
 		}

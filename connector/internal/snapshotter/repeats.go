@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A consumer cannot recognize a second message for a row without a key, and no comparison can
@@ -33,7 +33,7 @@ func (s *Stream) noteStreamed(e *event.Event) {
 	if e.Op == event.Delete || hasKey(e.Table) {
 		return
 	}
-	name := fold(e.Table.Schema, e.Table.Name, s.Caseless)
+	name := e.Table.TableName().Fold(s.Caseless)
 	if _, seen := s.runner.streamed[name]; !seen {
 		s.runner.streamed[name] = s.keyless.counts[name]
 	}
@@ -51,8 +51,10 @@ func (k *keylessScan) findRepeats(s *Stream) repeats {
 	defer k.mu.Unlock()
 	name := k.table.name
 	clients := k.clientsOf(name)
-	trackedBy, streamed := k.streamed[fold(name.Schema, name.Table, s.Caseless)]
-	isThisTable := func(t snapshot.Table) bool { return sameTable(name, t.Schema, t.Name, s.Caseless) }
+	trackedBy, streamed := k.streamed[name.Fold(s.Caseless)]
+	isThisTable := func(t snapshot.SavedName) bool {
+		return sameTable(name, tablename.Name(t), s.Caseless)
+	}
 	firstLoads := []string{snapshot.ReasonStart, snapshot.ReasonAdded, snapshot.ReasonFill}
 	switch {
 	case k.table.rows > 0, slices.ContainsFunc(k.progress.Again, isThisTable):
@@ -73,10 +75,10 @@ func (k *keylessScan) findRepeats(s *Stream) repeats {
 }
 
 // hasReceived reports whether an earlier snapshot may have given a table to a client.
-func (j *job) hasReceived(client string, name ddl.Name) bool {
+func (j *job) hasReceived(client string, name tablename.Name) bool {
 	matches := func(patterns []string) bool {
 		f, err := tablefilter.New(patterns)
-		return err != nil || f.For(j.caseless).Match(name.Schema, name.Table)
+		return err != nil || f.For(j.caseless).MatchName(name)
 	}
 	return slices.ContainsFunc(j.Store.Status().Ended, func(e snapshot.Ended) bool {
 		published, reached := e.Request.TablesFor(client)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Some events move rows into a range that is already read, without publishing
@@ -44,10 +45,10 @@ func (s *Stream) rescanMovedTables(ctx context.Context, e *event.Event, request 
 	if err != nil {
 		return nil // the job reports it
 	}
-	var tables []snapshot.Table
-	all := !e.Stmt.Brought(func(schema, name string) {
-		if r.Captured.For(s.Caseless).Match(schema, name) && scope.match(schema, name, s.Caseless) {
-			tables = append(tables, snapshot.Table{Schema: schema, Name: name})
+	var tables []snapshot.SavedName
+	all := !e.Stmt.Brought(func(name tablename.Name) {
+		if table := name.WithCaseless(s.Caseless); r.Captured.MatchRef(table) && scope.match(table) {
+			tables = append(tables, snapshot.SavedName(name))
 		}
 	}) && mayMoveRows(e.Raw)
 	if len(tables) == 0 && !all {
@@ -95,17 +96,17 @@ func (s *Stream) rescanIfBegun(ctx context.Context, e *event.Event, request *sna
 		begun = slices.Concat(begun, r.job.currentProgress().Active)
 	}
 	for _, t := range begun {
-		if name := nameOf(t.Table); sameTable(name, e.Table.Schema, e.Table.Name, s.Caseless) {
+		if name := tablename.Name(t.Table); sameTable(name, e.Table.TableName(), s.Caseless) {
 			r.Logger.Warn("key updated with partial row image; snapshot will rescan", "snapshot", request.ID, "table", name.String(),
 				"hint", "use binlog_row_image=FULL during snapshots")
-			return r.rescan(ctx, request.ID, []snapshot.Table{t.Table}, false)
+			return r.rescan(ctx, request.ID, []snapshot.SavedName{t.Table}, false)
 		}
 	}
 	return nil
 }
 
 // rescan saves that tables must be read again, and tells the job. r.mu is held.
-func (r *Runner) rescan(ctx context.Context, id string, tables []snapshot.Table, all bool) error {
+func (r *Runner) rescan(ctx context.Context, id string, tables []snapshot.SavedName, all bool) error {
 	err := r.Store.Again(ctx, id, tables, all)
 	if errors.Is(err, snapshot.ErrEnded) {
 		return nil // it was canceled or has finished meanwhile
@@ -124,7 +125,9 @@ func (r *Runner) rescan(ctx context.Context, id string, tables []snapshot.Table,
 		if !slices.Contains(j.progress.Again, moved) {
 			j.progress.Again = append(slices.Clone(j.progress.Again), moved)
 		}
-		j.active = slices.DeleteFunc(j.active, func(t *table) bool { return sameTable(t.name, moved.Schema, moved.Name, j.caseless) })
+		j.active = slices.DeleteFunc(j.active, func(t *table) bool {
+			return sameTable(t.name, tablename.Name(moved), j.caseless)
+		})
 	}
 	j.changed.Broadcast()
 	return nil

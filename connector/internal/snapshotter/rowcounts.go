@@ -5,9 +5,9 @@ import (
 	"hash/maphash"
 	"maps"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A keyless table is a multiset: a consumer adds a copy for each insert, and for
@@ -55,22 +55,22 @@ type rowCounts struct {
 
 // keylessTables holds the counts of a Stream, by folded table name.
 type keylessTables struct {
-	counts  map[ddl.Name]*rowCounts
+	counts  map[tablename.Name]*rowCounts
 	initial string // the request, if any, whose tables are tracked before their turn
 	tracked int    // rows in all counts
 	scanner keyScanner
 }
 
-func (k *keylessTables) add(name ddl.Name) *rowCounts {
+func (k *keylessTables) add(name tablename.Name) *rowCounts {
 	c := &rowCounts{rows: map[uint64]copies{}, seed: maphash.MakeSeed()}
 	k.counts[name] = c
 	return c
 }
 
 // begin returns the counts for a read view that is about to be created.
-func (k *keylessTables) begin(name ddl.Name, request string) *rowCounts {
+func (k *keylessTables) begin(name tablename.Name, request string) *rowCounts {
 	if k.initial != "" && k.initial != request {
-		*k = keylessTables{counts: map[ddl.Name]*rowCounts{}}
+		*k = keylessTables{counts: map[tablename.Name]*rowCounts{}}
 	}
 	c := k.counts[name]
 	if c == nil || c.phase == discarded {
@@ -84,7 +84,7 @@ func (k *keylessTables) begin(name ddl.Name, request string) *rowCounts {
 }
 
 // finish stops tracking a table.
-func (k *keylessTables) finish(name ddl.Name) {
+func (k *keylessTables) finish(name tablename.Name) {
 	if c := k.counts[name]; c != nil {
 		k.tracked -= len(c.rows)
 		c.phase, c.rows = discarded, nil
@@ -97,7 +97,7 @@ func (k *keylessTables) observeDDL(stmt *event.Statement, caseless bool) {
 		for i := range stmt.Changes {
 			switch change := &stmt.Changes[i]; change.Object {
 			case event.ObjectTable:
-				changed = changed || sameTable(name, change.Schema, change.Name, caseless) || sameTable(name, change.Old.Schema, change.Old.Name, caseless)
+				changed = changed || sameTable(name, change.Target(), caseless) || sameTable(name, change.Old, caseless)
 			case event.ObjectDatabase:
 				changed = changed || change.Action == event.ActionDrop && sameName(name.Schema, change.Schema, caseless)
 			}
@@ -113,7 +113,7 @@ func (k *keylessTables) observeRows(e *event.Event, caseless bool) {
 	if k.initial == "" && len(k.counts) == 0 {
 		return
 	}
-	name := fold(e.Table.Schema, e.Table.Name, caseless)
+	name := e.Table.TableName().Fold(caseless)
 	c := k.counts[name]
 	if c == nil && k.initial != "" && !hasKey(e.Table) {
 		c = k.add(name)

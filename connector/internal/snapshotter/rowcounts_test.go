@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A consumer ends with the table's rows, however changes to identical rows
@@ -15,7 +15,7 @@ func TestKeylessCountsMatchTheTable(t *testing.T) {
 	table, all := stock(t), []byte{3}
 	for seed := range uint64(2000) {
 		rng := rand.New(rand.NewPCG(seed, 1))
-		tables := keylessTables{counts: map[ddl.Name]*rowCounts{}, initial: "1"}
+		tables := keylessTables{counts: map[tablename.Name]*rowCounts{}, initial: "1"}
 		var source, consumer [4]int // copies by value
 		write := func() {
 			for range rng.IntN(4) {
@@ -62,7 +62,7 @@ func TestKeylessCountsMatchTheTable(t *testing.T) {
 
 // I9: beyond the bound, changes are counted as missed and no row is withheld.
 func TestKeylessCountsAreBounded(t *testing.T) {
-	tables := keylessTables{counts: map[ddl.Name]*rowCounts{}, tracked: maxTrackedRows - 1}
+	tables := keylessTables{counts: map[tablename.Name]*rowCounts{}, tracked: maxTrackedRows - 1}
 	counts := tables.begin(shop("stock"), "1")
 	counts.phase = firstPass
 	tables.observeRows(rowEvent(stock(t), event.Delete, event.Images{Before: []byte{3}}, image(1, 1), image(2, 2)), false)

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/removal"
 )
 
@@ -30,10 +30,10 @@ const (
 // Reader is the part of a *tableread.Reader that snapshots use. It is safe for
 // concurrent use.
 type Reader interface {
-	List(ctx context.Context, uuid string, wanted *tablefilter.Filter) (names []ddl.Name, grants []string, err error)
-	Denied(ctx context.Context, uuid string, names []ddl.Name) (grants map[ddl.Name]string, err error)
+	List(ctx context.Context, uuid string, wanted *tablefilter.Filter) (names []tablename.Name, grants []string, err error)
+	Denied(ctx context.Context, uuid string, names []tablename.Name) (grants map[tablename.Name]string, err error)
 	Empty(ctx context.Context, uuid string, wanted *tablefilter.Filter) (bool, error)
-	Estimate(ctx context.Context, uuid string, names []ddl.Name) map[ddl.Name]int64
+	Estimate(ctx context.Context, uuid string, names []tablename.Name) map[tablename.Name]int64
 	BinlogEnd(ctx context.Context, uuid string) (event.Position, error)
 	Read(ctx context.Context, q tableread.Query) (*tableread.Chunk, error)
 	Split(ctx context.Context, q tableread.Query) ([]string, error)
@@ -59,13 +59,13 @@ type Options struct {
 
 	SkipsUpdates func(clients []string) bool                                                         // see connector.Options; may be nil
 	NewGuard     removal.NewGuard                                                                    // likewise
-	HeldBack     func(clients []string, caseless bool) func(ddl.Name) bool                           // likewise
+	HeldBack     func(clients []string, caseless bool) func(tablename.Name) bool                     // likewise
 	Recipients   func(ctx context.Context, r *snapshot.Request, caseless bool) (RecipientsOf, error) // likewise
 	Drift        event.DriftRecorder                                                                 // likewise
 }
 
 // RecipientsOf returns the clients that get a table of a request, or none for all. ok is false if nobody does.
-type RecipientsOf func(ddl.Name) (clients []string, ok bool)
+type RecipientsOf func(tablename.Name) (clients []string, ok bool)
 
 // Runner runs the snapshots of one destination.
 type Runner struct {
@@ -79,7 +79,7 @@ type Runner struct {
 
 	// streamed has the keyless tables of which the stream has published rows, with the counts that
 	// tracked the first of them, or nil. It outlives a Stream, and only the current one uses it.
-	streamed map[ddl.Name]*rowCounts
+	streamed map[tablename.Name]*rowCounts
 
 	// mu guards job, everything mutable in it, and the fields after it. It is held
 	// while progress is saved, but never while the source is read or events are emitted.

@@ -131,7 +131,7 @@ func TestSnapshotRescans(t *testing.T) {
 func TestSnapshotRestartsForOtherCapturedTables(t *testing.T) {
 	t.Parallel()
 	f := newFakeSource(t, map[string][]int{"a": upTo(10)})
-	f.must(f.store.Advance(t.Context(), snapshot.Progress{Request: "1", Of: "other", Upto: new(tableOf(shop("b")))}))
+	f.must(f.store.Advance(t.Context(), snapshot.Progress{Request: "1", Of: "other", Upto: new(snapshot.SavedName(shop("b")))}))
 	f.runUntil(Options{}, f.finished)
 	f.want("a", upTo(10))
 }

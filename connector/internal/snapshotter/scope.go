@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // scope selects the captured tables that a request reads.
@@ -28,8 +29,8 @@ func newScope(request *snapshot.Request) (s scope, err error) {
 	return s, nil
 }
 
-func (s scope) match(schema, table string, caseless bool) bool {
-	matches := func(f *tablefilter.Filter) bool { return f.For(caseless).Match(schema, table) }
+func (s scope) match(name tablename.Ref) bool {
+	matches := func(f *tablefilter.Filter) bool { return f.MatchRef(name) }
 	return matches(s.wanted) && (len(s.published) == 0 || slices.ContainsFunc(s.published, matches))
 }
 

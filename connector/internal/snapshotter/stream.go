@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Machine is the part of a *binlog.Machine that snapshots use.
@@ -66,7 +66,7 @@ func (r *Runner) Attach(ctx context.Context, source Source) *Stream {
 	s.connected, s.disconnect = context.WithCancel(ctx)
 	s.reset()
 	if r.streamed == nil {
-		r.streamed = map[ddl.Name]*rowCounts{}
+		r.streamed = map[tablename.Name]*rowCounts{}
 		r.noteInterrupted()
 	}
 	// All subscriptions receive the changes that precede the destination's first
@@ -88,7 +88,7 @@ func (s *Stream) Detach() {
 func (s *Stream) reset() {
 	s.watches, s.recent = nil, nil
 	s.definitions = tableread.Definitions{}
-	s.keyless = keylessTables{counts: map[ddl.Name]*rowCounts{}}
+	s.keyless = keylessTables{counts: map[tablename.Name]*rowCounts{}}
 }
 
 // Pending reports whether Serve has work. s may be nil.
@@ -153,7 +153,7 @@ func (s *Stream) Observe(e *event.Event) error {
 	var err error
 	switch {
 	case e.Kind == event.DDL && e.Stmt != nil:
-		s.definitions.Evict(func(name ddl.Name) bool { return concerns(e.Stmt, name, s.Caseless) })
+		s.definitions.Evict(func(name tablename.Name) bool { return concerns(e.Stmt, name, s.Caseless) })
 		s.keyless.observeDDL(e.Stmt, s.Caseless)
 		err = s.rescanAfterDDL(s.ctx, e)
 	case e.Kind == event.Rows && e.Table != nil:
@@ -174,7 +174,7 @@ func (s *Stream) Observe(e *event.Event) error {
 }
 
 // startKeyWatch starts to track the changes of a table.
-func (s *Stream) startKeyWatch(name ddl.Name) *keyWatch {
+func (s *Stream) startKeyWatch(name tablename.Name) *keyWatch {
 	w := &keyWatch{stream: s, table: name, caseless: s.Caseless, changed: map[string]bool{}}
 	start := s.anonymous.Load()
 	w.low = tableread.Watermark{Position: s.position(), Later: func() uint64 { return s.anonymous.Load() - start }}
@@ -199,23 +199,17 @@ func (s *Stream) await(w *keyWatch, high event.Position) error {
 	return nil
 }
 
-// fold returns the form in which the server compares a table name.
-func fold(schema, table string, caseless bool) ddl.Name {
-	if caseless {
-		schema, table = strings.ToLower(schema), strings.ToLower(table)
-	}
-	return ddl.Name{Schema: schema, Table: table}
-}
-
 func sameName(a, b string, caseless bool) bool { return a == b || caseless && strings.EqualFold(a, b) }
 
-func sameTable(n ddl.Name, schema, table string, caseless bool) bool {
-	return sameName(n.Table, table, caseless) && sameName(n.Schema, schema, caseless)
+func sameTable(a, b tablename.Name, caseless bool) bool {
+	return sameName(a.Table, b.Table, caseless) && sameName(a.Schema, b.Schema, caseless)
 }
 
 // concerns reports whether a statement may have changed a table.
-func concerns(stmt *event.Statement, n ddl.Name, caseless bool) bool {
+func concerns(stmt *event.Statement, n tablename.Name, caseless bool) bool {
 	return stmt.Concerns(
-		func(schema, table string) bool { return sameTable(n, schema, table, caseless) },
+		func(schema, table string) bool {
+			return sameTable(n, tablename.Name{Schema: schema, Table: table}, caseless)
+		},
 		func(schema string) bool { return sameName(n.Schema, schema, caseless) })
 }

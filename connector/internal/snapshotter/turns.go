@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // One request runs at a time. When only failing work is left of it, it is paused
@@ -26,7 +26,7 @@ type setback struct {
 	retryAt  time.Time
 	took     time.Duration // the last attempts together
 	planning failure
-	tables   map[ddl.Name]failure
+	tables   map[tablename.Name]failure
 	reports  []snapshot.TableReport
 }
 
@@ -51,7 +51,7 @@ func (j *job) setback() *setback {
 		return nil
 	}
 	first := &j.active[0].failure
-	s := &setback{err: first.err, retryAt: first.retryAt, tables: map[ddl.Name]failure{}}
+	s := &setback{err: first.err, retryAt: first.retryAt, tables: map[tablename.Name]failure{}}
 	for _, t := range j.active {
 		if t.failure.retryAt.Before(s.retryAt) {
 			s.retryAt = t.failure.retryAt

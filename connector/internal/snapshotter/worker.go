@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -222,7 +222,7 @@ func (t *task) read(ctx context.Context) error {
 func (t *task) expectTables(s *Stream) *tableread.Definition {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	names := []ddl.Name{t.table.name}
+	names := []tablename.Name{t.table.name}
 	for _, next := range t.pending[:min(len(t.pending), tablesAhead)] {
 		if next.Schema == t.table.name.Schema && s.definitions.Of(next) == nil {
 			names = append(names, next)
@@ -244,7 +244,7 @@ func (t *task) fetch(ctx context.Context, reader Reader, caseless bool) (*tabler
 	if t.deleting() {
 		images = repair.Deletes
 	}
-	if t.offset >= repair.Len() || !t.Captured.For(caseless).Match(repair.Table.Schema, repair.Table.Name) {
+	if t.offset >= repair.Len() || !t.Captured.For(caseless).MatchName(tablename.Name(repair.Table)) {
 		return nil, fmt.Errorf("%w: there are none, or it is not captured", tableread.ErrBadKeys)
 	}
 	if len(repair.Tombstones) > 0 {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -94,7 +94,7 @@ func (s *SQLSession) withShortLockWait(ctx context.Context, f func() error) erro
 
 // QueryTables is QueryLocking for one statement per table, with many in each round trip.
 // visit gets each result or the server's error, and must not use the session.
-func (s *SQLSession) QueryTables(ctx context.Context, tables []ddl.Name, statement func(ddl.Name) string, visit func(ddl.Name, Result, error)) error {
+func (s *SQLSession) QueryTables(ctx context.Context, tables []tablename.Name, statement func(tablename.Name) string, visit func(tablename.Name, Result, error)) error {
 	if len(tables) == 0 {
 		return nil
 	}
@@ -112,7 +112,7 @@ func (s *SQLSession) QueryTables(ctx context.Context, tables []ddl.Name, stateme
 	})
 }
 
-func (s *SQLSession) queryBatches(ctx context.Context, tables []ddl.Name, statement func(ddl.Name) string, visit func(ddl.Name, Result, error)) error {
+func (s *SQLSession) queryBatches(ctx context.Context, tables []tablename.Name, statement func(tablename.Name) string, visit func(tablename.Name, Result, error)) error {
 	size := statementsPerBatch
 	for lockWaits := 0; len(tables) > 0 && lockWaits < maxLockWaits; {
 		var batch []string

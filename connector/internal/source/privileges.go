@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Privileges holds the SELECT grants of an account. information_schema
@@ -82,7 +81,7 @@ func (s *Privileges) CanReadAll(captured *tablefilter.Filter) bool {
 }
 
 // CanReadTable is CanRead for one table.
-func (s *Privileges) CanReadTable(sv *Server, n ddl.Name) bool {
+func (s *Privileges) CanReadTable(sv *Server, n tablename.Name) bool {
 	return s.CanRead(tablefilter.One(sv.Folded(n.Schema), sv.Folded(n.Table)))
 }
 
@@ -109,9 +108,9 @@ func (s *Privileges) MissingGrants(captured, wanted *tablefilter.Filter, account
 		case tablefilter.IsSystem(schema):
 			return // snapshots do not read these
 		case schema != "" && table != "":
-			on = snapshot.Quote(schema) + "." + snapshot.Quote(table)
+			on = tablename.Quote(schema) + "." + tablename.Quote(table)
 		case schema != "":
-			on = snapshot.Quote(schema) + ".*"
+			on = tablename.Quote(schema) + ".*"
 		case like != "%" && !s.literal && !strings.ContainsRune(like, '`'):
 			on = "`" + like + "`.*"
 		}
@@ -133,7 +132,7 @@ func (s *Privileges) MissingGrants(captured, wanted *tablefilter.Filter, account
 	for _, x := range s.shadows {
 		affected := func(r tablefilter.Range) bool { return r.Meets(x.database) && s.isShadowed(r) }
 		if slices.ContainsFunc(captured.Ranges(), affected) && slices.ContainsFunc(wanted.Ranges(), affected) {
-			grants = append(grants, "GRANT SELECT ON "+snapshot.Quote(x.by.SchemaLike())+".* TO "+account)
+			grants = append(grants, "GRANT SELECT ON "+tablename.Quote(x.by.SchemaLike())+".* TO "+account)
 		}
 	}
 	return slices.Compact(grants)
@@ -159,7 +158,7 @@ func (s *SQLSession) ProvenPrivileges(ctx context.Context, sv *Server) (*Privile
 }
 
 // SeesTriggers reports whether information_schema shows the account the triggers of a table.
-func (s *SQLSession) SeesTriggers(ctx context.Context, sv *Server, table ddl.Name) (bool, error) {
+func (s *SQLSession) SeesTriggers(ctx context.Context, sv *Server, table tablename.Name) (bool, error) {
 	grants, err := s.grantsOf(ctx, sv, grantTrigger)
 	if err != nil {
 		return false, err
@@ -201,7 +200,7 @@ func (s *SQLSession) grantsOf(ctx context.Context, sv *Server, privilege *regexp
 
 // CanReadDatabase reports whether the account can read every table of a database.
 func (s *Privileges) CanReadDatabase(name string) bool {
-	all, err := tablefilter.New([]string{tablefilter.Literal(name, "") + "*"})
+	all, err := tablefilter.New([]string{tablefilter.Literal(tablename.Name{Schema: name}) + "*"})
 	return err == nil && slices.ContainsFunc(all.Ranges(), s.CanRead)
 }
 

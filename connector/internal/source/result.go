@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Result is the rows of a statement.
@@ -50,3 +52,8 @@ func (r Result) Number(row, col int) uint64 {
 
 // Owned returns a field as a string that does not keep the result in memory.
 func (r Result) Owned(row, col int) string { return strings.Clone(r.Text(row, col)) }
+
+// TableName returns the name in the first two columns of a row. It shares memory as Text does.
+func (r Result) TableName(row int) tablename.Name {
+	return tablename.Name{Schema: r.Text(row, 0), Table: r.Text(row, 1)}
+}

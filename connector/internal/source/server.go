@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Server describes a source server and its settings.
@@ -108,8 +109,8 @@ func (s *SQLSession) Charsets(ctx context.Context, sv *Server) (map[uint32]strin
 }
 
 // Table returns a table that has only a name.
-func (sv *Server) Table(n ddl.Name) *event.Table {
-	return &event.Table{Schema: n.Schema, Name: n.Table, Caseless: sv.Caseless()}
+func (sv *Server) Table(n tablename.Name) *event.Table {
+	return event.TableOf(n.WithCaseless(sv.Caseless()))
 }
 
 // Refuses reports whether gtid_mode keeps MySQL from sending a transaction without, or with, a GTID.

@@ -13,9 +13,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/latency"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
@@ -216,6 +214,3 @@ func firstWords(sql string) string {
 
 // Literal returns text as an SQL literal that no sql_mode reads otherwise.
 func Literal(text string) string { return tableread.Literal(text) }
-
-// QuoteTable quotes the name of a table.
-func QuoteTable(n ddl.Name) string { return snapshot.Quote(n.Schema) + "." + snapshot.Quote(n.Table) }

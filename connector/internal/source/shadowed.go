@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // absentTable does not exist. The server says so only to an account that can read its database.
@@ -56,7 +56,7 @@ func (s *SQLSession) findShadows(ctx context.Context, sv *Server, p *Privileges)
 		if !found {
 			continue
 		}
-		_, err := s.Query(ctx, "SELECT 1 FROM "+QuoteTable(ddl.Name{Schema: name, Table: absentTable})+" LIMIT 0")
+		_, err := s.Query(ctx, "SELECT 1 FROM "+tablename.Name{Schema: name, Table: absentTable}.Quoted()+" LIMIT 0")
 		if Denied(err) {
 			p.shadows = append(p.shadows, shadow{database, rival})
 		} else if err != nil && !Refused(err) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // TableNames lists all tables that the user may see, by schema and name.
@@ -53,11 +53,11 @@ const CatalogTimeout = 10 * time.Minute
 
 // PrimaryKeys returns the primary key columns of a database's tables. A table
 // that has only other unique indexes has an empty entry.
-func (s *SQLSession) PrimaryKeys(ctx context.Context, database string) (map[ddl.Name][]string, error) {
+func (s *SQLSession) PrimaryKeys(ctx context.Context, database string) (map[tablename.Name][]string, error) {
 	r, err := s.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, COLUMN_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA="+Literal(database)+" ORDER BY SEQ_IN_INDEX")
-	keys := map[ddl.Name][]string{}
+	keys := map[tablename.Name][]string{}
 	for i := range r.Rows() {
-		name := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
+		name := r.TableName(i)
 		columns := keys[name]
 		if r.Text(i, 2) == "PRIMARY" {
 			columns = append(columns, r.Text(i, 3))

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Query asks for rows of a table.
 type Query struct {
-	Table      ddl.Name
+	Table      tablename.Name
 	Definition *Definition // of an earlier chunk or from Definitions, if no DDL has changed it since; else nil
 	After      Watermark   // changes that the rows must include
 	Where      string      // SQL condition, or ""

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Limits of one query for sort keys.
@@ -29,7 +28,7 @@ func (r *Reader) queryMetadata(ctx context.Context, sql string) (rows [][]string
 }
 
 // Collations returns the collations of a table's columns, by lowercase name.
-func (r *Reader) Collations(ctx context.Context, table ddl.Name) (map[string]string, error) {
+func (r *Reader) Collations(ctx context.Context, table tablename.Name) (map[string]string, error) {
 	rows, err := r.queryMetadata(ctx, "SELECT COLUMN_NAME, COLLATION_NAME FROM information_schema.COLUMNS WHERE TABLE_SCHEMA="+
 		Literal(table.Schema)+" AND TABLE_NAME="+Literal(table.Table))
 	collations := map[string]string{}
@@ -43,7 +42,7 @@ func (r *Reader) Collations(ctx context.Context, table ddl.Name) (map[string]str
 func (r *Reader) SortKeys(ctx context.Context, collation string, texts []string) (keys []string, _ error) {
 	charset, _, _ := strings.Cut(collation, "_")
 	collated := func(text string) string {
-		return "CONVERT(" + Literal(text) + " USING " + snapshot.Quote(charset) + ") COLLATE " + snapshot.Quote(collation)
+		return "CONVERT(" + Literal(text) + " USING " + tablename.Quote(charset) + ") COLLATE " + tablename.Quote(collation)
 	}
 	weight := func(text string) string { return "WEIGHT_STRING(" + collated(text) + ")" }
 	ignoresPadding := collated("a") + "=" + collated("a ")

@@ -9,11 +9,11 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Definition describes how to read a table. It is immutable.
@@ -40,12 +40,12 @@ func Literal(text string) string {
 
 // openTable returns a statement that takes a table's metadata lock and checks
 // access to the columns, without reading rows.
-func openTable(name ddl.Name, columns string) string {
-	return "SELECT " + columns + " FROM " + snapshot.Quote(name.Schema) + "." + snapshot.Quote(name.Table) + " LIMIT 0"
+func openTable(name tablename.Name, columns string) string {
+	return "SELECT " + columns + " FROM " + name.Quoted() + " LIMIT 0"
 }
 
 // define loads a definition. It returns nil if the table does not exist.
-func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
+func (l *link) define(ctx context.Context, name tablename.Name) (*Definition, error) {
 	if err := l.apply(ctx, l.rowSettings(LockWait, 0)); err != nil {
 		return nil, err
 	}
@@ -72,13 +72,13 @@ func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
 	if err != nil || columns == nil {
 		return nil, err
 	}
-	defs, err := l.describeKeys(ctx, map[ddl.Name]*snapshot.Reader{name: columns})
+	defs, err := l.describeKeys(ctx, map[tablename.Name]*snapshot.Reader{name: columns})
 	return defs[name], err
 }
 
 // describeKeys completes the definitions of tables.
-func (l *link) describeKeys(ctx context.Context, tables map[ddl.Name]*snapshot.Reader) (Definitions, error) {
-	var textKeyed []ddl.Name
+func (l *link) describeKeys(ctx context.Context, tables map[tablename.Name]*snapshot.Reader) (Definitions, error) {
+	var textKeyed []tablename.Name
 	for name, columns := range tables {
 		t := columns.Table().WithUniqueKey()
 		_, keyed := columns.Key()
@@ -123,8 +123,8 @@ type textOrder struct {
 }
 
 // readOrders returns its results by folded name.
-func (l *link) readOrders(ctx context.Context, names []ddl.Name) (map[ddl.Name]*textOrder, error) {
-	orders := map[ddl.Name]*textOrder{}
+func (l *link) readOrders(ctx context.Context, names []tablename.Name) (map[tablename.Name]*textOrder, error) {
+	orders := map[tablename.Name]*textOrder{}
 	for _, name := range names {
 		orders[l.server.Fold(name)] = &textOrder{collations: map[string]string{}}
 	}
@@ -143,7 +143,7 @@ func (l *link) readOrders(ctx context.Context, names []ddl.Name) (map[ddl.Name]*
 				return nil, err
 			}
 			for _, row := range rows {
-				if o := orders[l.server.Fold(ddl.Name{Schema: part[0].Schema, Table: row[0]})]; o != nil {
+				if o := orders[l.server.Fold(tablename.Name{Schema: part[0].Schema, Table: row[0]})]; o != nil {
 					q.add(o, row[1:])
 				}
 			}

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // defineDropped returns the definition under which a table that does not exist reads
 // as empty. former is a ddl.Table in JSON.
-func (l *link) defineDropped(ctx context.Context, name ddl.Name, former string) (*Definition, error) {
+func (l *link) defineDropped(ctx context.Context, name tablename.Name, former string) (*Definition, error) {
 	var table ddl.Table
 	if err := json.Unmarshal([]byte(former), &table); err != nil || len(table.Columns) == 0 {
 		return nil, fmt.Errorf("%w: its saved definition is invalid", ErrBadKeys)

@@ -8,9 +8,9 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Errors that callers handle.
@@ -51,12 +51,12 @@ func disconnected(err error) bool {
 }
 
 // Unreadable returns the error for a table that needs an operator.
-func Unreadable(destination string, name ddl.Name, err error) error {
+func Unreadable(destination string, name tablename.Name, err error) error {
 	return &binlog.StopError{Code: errcode.SnapshotTableUnreadable, Destination: destination, Err: err,
 		Problem: "table " + name.String() + " cannot be read for a snapshot", Fix: "fix the table, or request a snapshot without it after running: " + CancelCommand}
 }
 
-func (l *link) unreadable(name ddl.Name, err error) error {
+func (l *link) unreadable(name tablename.Name, err error) error {
 	return Unreadable(l.reader.Destination, name, err)
 }
 

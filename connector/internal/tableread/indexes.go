@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Indexes returns, for each table that has one, an index that finds rows by the given columns
 // without reading others. It costs one query for each database.
-func (r *Reader) Indexes(ctx context.Context, columns map[ddl.Name][]string) (map[ddl.Name]string, error) {
-	found := map[ddl.Name]string{}
+func (r *Reader) Indexes(ctx context.Context, columns map[tablename.Name][]string) (map[tablename.Name]string, error) {
+	found := map[tablename.Name]string{}
 	return found, r.use(ctx, "", func(l *link) error {
 		if err := l.forMetadata(ctx); err != nil {
 			return err
@@ -28,7 +28,7 @@ func (r *Reader) Indexes(ctx context.Context, columns map[ddl.Name][]string) (ma
 				return err
 			}
 			for _, row := range rows {
-				name := ddl.Name{Schema: part[0].Schema, Table: row[0]}
+				name := tablename.Name{Schema: part[0].Schema, Table: row[0]}
 				if serves(strings.Split(row[3], "\x00"), row[2] == "0", columns[name]) {
 					found[name] = row[1]
 				}
@@ -51,7 +51,7 @@ func serves(index []string, unique bool, columns []string) bool {
 // Exists reports whether any row matches q.Where, with one statement and without a definition.
 func (r *Reader) Exists(ctx context.Context, q Query) (found bool, err error) {
 	q.Timeout = MinTimeout
-	table := snapshot.Quote(q.Table.Schema) + "." + snapshot.Quote(q.Table.Table)
+	table := q.Table.Quoted()
 	err = r.use(ctx, "", func(l *link) error {
 		s := selection{link: l, q: &q, def: new(Definition), chunk: new(Chunk), evaluates: true}
 		return s.run(ctx, "SELECT 1 FROM "+table+forceIndex(q.Index)+s.condition("WHERE")+" LIMIT 1", func([]snapshot.Field) error {

@@ -1,7 +1,6 @@
 package tableread
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -9,15 +8,15 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // List returns the visible captured tables that match wanted, in name order, and
 // the grants that are missing to see all such tables.
-func (r *Reader) List(ctx context.Context, uuid string, wanted *tablefilter.Filter) (names []ddl.Name, grants []string, err error) {
+func (r *Reader) List(ctx context.Context, uuid string, wanted *tablefilter.Filter) (names []tablename.Name, grants []string, err error) {
 	err = r.use(ctx, uuid, func(l *link) error {
 		if names, err = l.list(ctx, r.Captured.For(l.server.Caseless), wanted.For(l.server.Caseless)); err == nil {
 			grants, err = l.MissingGrants(ctx, wanted)
@@ -30,7 +29,7 @@ func (r *Reader) List(ctx context.Context, uuid string, wanted *tablefilter.Filt
 	return names, grants, err
 }
 
-func (l *link) list(ctx context.Context, captured, wanted *tablefilter.Filter) (names []ddl.Name, err error) {
+func (l *link) list(ctx context.Context, captured, wanted *tablefilter.Filter) (names []tablename.Name, err error) {
 	if err := l.forMetadata(ctx); err != nil {
 		return nil, err
 	}
@@ -50,23 +49,18 @@ func (l *link) list(ctx context.Context, captured, wanted *tablefilter.Filter) (
 		}
 		for _, t := range tables {
 			if captured.Match(t[0], t[1]) && wanted.Match(t[0], t[1]) {
-				names = append(names, ddl.Name{Schema: t[0], Table: t[1]})
+				names = append(names, tablename.Name{Schema: t[0], Table: t[1]})
 			}
 		}
 	}
-	slices.SortFunc(names, CompareNames)
+	slices.SortFunc(names, tablename.Compare)
 	return slices.Compact(names), nil
-}
-
-// CompareNames gives the order in which a snapshot starts its tables.
-func CompareNames(a, b ddl.Name) int {
-	return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Table, b.Table))
 }
 
 // Denied returns the GRANT statement for each of these tables that the server refuses to open.
 // It refuses that whether or not the table exists.
-func (r *Reader) Denied(ctx context.Context, uuid string, names []ddl.Name) (map[ddl.Name]string, error) {
-	grants := map[ddl.Name]string{}
+func (r *Reader) Denied(ctx context.Context, uuid string, names []tablename.Name) (map[tablename.Name]string, error) {
+	grants := map[tablename.Name]string{}
 	return grants, r.use(ctx, uuid, func(l *link) error {
 		if err := l.forMetadata(ctx); err != nil {
 			return err
@@ -103,11 +97,11 @@ func (r *Reader) Missing(ctx context.Context, patterns []string) (missing []stri
 		}
 		for _, pattern := range patterns {
 			one := tablefilter.Named([]string{pattern}).For(l.server.Caseless)
-			if slices.ContainsFunc(names, func(n ddl.Name) bool { return one.Match(n.Schema, n.Table) }) {
+			if slices.ContainsFunc(names, func(n tablename.Name) bool { return one.MatchName(n) }) {
 				continue
 			}
 			schema, table := one.Ranges()[0].Names()
-			_, err := l.Query(ctx, openTable(ddl.Name{Schema: schema, Table: table}, "1"))
+			_, err := l.Query(ctx, openTable(tablename.Name{Schema: schema, Table: table}, "1"))
 			code := mysqldial.ServerCode(err)
 			if err != nil && code == 0 {
 				return err
@@ -159,15 +153,15 @@ func (l *link) empty(ctx context.Context, captured, wanted *tablefilter.Filter) 
 
 // Estimate returns the server's row count estimates for tables.
 // It omits the rest once a query takes longer than MinTimeout.
-func (r *Reader) Estimate(ctx context.Context, uuid string, names []ddl.Name) map[ddl.Name]int64 {
+func (r *Reader) Estimate(ctx context.Context, uuid string, names []tablename.Name) map[tablename.Name]int64 {
 	return r.Statistic(ctx, uuid, "TABLE_ROWS", names)
 }
 
 // Statistic is Estimate for any numeric column of information_schema.TABLES.
-func (r *Reader) Statistic(ctx context.Context, uuid, column string, names []ddl.Name) map[ddl.Name]int64 {
+func (r *Reader) Statistic(ctx context.Context, uuid, column string, names []tablename.Name) map[tablename.Name]int64 {
 	ctx, cancel := silence.Limit(ctx, MinTimeout)
 	defer cancel()
-	estimates := map[ddl.Name]int64{}
+	estimates := map[tablename.Name]int64{}
 	_ = r.use(ctx, uuid, func(l *link) error { // reading the tables reports lasting errors
 		if err := l.forMetadata(ctx); err != nil {
 			return err
@@ -184,7 +178,7 @@ func (r *Reader) Statistic(ctx context.Context, uuid, column string, names []ddl
 				return err
 			}
 			for _, row := range rows {
-				estimates[ddl.Name{Schema: part[0].Schema, Table: row[0]}], _ = strconv.ParseInt(row[1], 10, 64) // NULL counts as 0
+				estimates[tablename.Name{Schema: part[0].Schema, Table: row[0]}], _ = strconv.ParseInt(row[1], 10, 64) // NULL counts as 0
 			}
 		}
 		return nil
@@ -193,7 +187,7 @@ func (r *Reader) Statistic(ctx context.Context, uuid, column string, names []ddl
 }
 
 // byDatabase divides tables into lists for whereTables.
-func byDatabase(names []ddl.Name) (parts [][]ddl.Name) {
+func byDatabase(names []tablename.Name) (parts [][]tablename.Name) {
 	open := map[string]int{}
 	for _, name := range names {
 		i, found := open[name.Schema]
@@ -208,7 +202,7 @@ func byDatabase(names []ddl.Name) (parts [][]ddl.Name) {
 }
 
 // whereTables selects some tables of one database in information_schema.
-func whereTables(names []ddl.Name) string {
+func whereTables(names []tablename.Name) string {
 	where := " WHERE TABLE_SCHEMA=" + Literal(names[0].Schema)
 	if len(names) == 1 { // old servers avoid a directory scan only for "="
 		return where + " AND TABLE_NAME=" + Literal(names[0].Table)

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // These keep a condition within the range optimizer's memory limit. It keeps a copy of each key,
@@ -77,7 +78,7 @@ func (s *selection) matchKeys(layout string, images [][]byte, asList bool) (stri
 		return append(dst, term...), ok
 	}
 	if asList {
-		opening = snapshot.Quote(d.Table.Columns[key].Name) + " IN ("
+		opening = tablename.Quote(d.Table.Columns[key].Name) + " IN ("
 		separator = ","
 		closing = ")"
 		appendTerm = func(dst []byte, row []event.Value) ([]byte, bool) {

@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/latency"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Server describes the server of an SQLSession.
@@ -51,14 +52,14 @@ type SQLSession interface {
 	// Define returns the captured columns of a table, or nil if there is no such
 	// table. complete means that no column is excluded on purpose. former, if set,
 	// replaces the server's definition.
-	Define(ctx context.Context, name ddl.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error)
+	Define(ctx context.Context, name tablename.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error)
 	// DefineAll is Define with shared queries. It opens no table, so it omits those
 	// that information_schema may not show completely, and those with an error.
-	DefineAll(ctx context.Context, names []ddl.Name) (map[ddl.Name]*snapshot.Reader, error)
+	DefineAll(ctx context.Context, names []tablename.Name) (map[tablename.Name]*snapshot.Reader, error)
 	// MissingGrants returns the statements that make all wanted tables readable.
 	MissingGrants(ctx context.Context, wanted *tablefilter.Filter) ([]string, error)
 	// GrantOn returns the statement that makes one table readable.
-	GrantOn(ctx context.Context, table ddl.Name) string
+	GrantOn(ctx context.Context, table tablename.Name) string
 }
 
 // Reader reads tables over connections that it opens on demand, one for each call in

@@ -14,6 +14,7 @@ import (
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/latency"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // selection runs the statements of one Query and collects their rows.
@@ -57,7 +58,7 @@ func forceIndex(name string) string {
 	if name == "" {
 		return ""
 	}
-	return " FORCE INDEX (" + snapshot.Quote(name) + ")"
+	return " FORCE INDEX (" + tablename.Quote(name) + ")"
 }
 
 // selectKeys is selectRows with NULL for the columns outside the key.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // View is a consistent read view of one table.
@@ -101,7 +101,7 @@ func (s *selection) openView(ctx context.Context) (err error) {
 }
 
 // watched calls f, and ends it and the view if anything waits for the table.
-func (s *Scan) watched(ctx context.Context, name ddl.Name, f func(context.Context) error) error {
+func (s *Scan) watched(ctx context.Context, name tablename.Name, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var watcher sync.WaitGroup
@@ -151,7 +151,7 @@ const probeInterval = 50 * time.Millisecond
 // watchLock returns ErrYielded as soon as queries on the table would have to wait.
 // Seeing other accounts' statements needs the PROCESS privilege, so one session
 // opens the table repeatedly and a second one checks whether the first is blocked.
-func (s *Scan) watchLock(ctx context.Context, done <-chan struct{}, name ddl.Name) error {
+func (s *Scan) watchLock(ctx context.Context, done <-chan struct{}, name tablename.Name) error {
 	for {
 		select {
 		case <-done:
@@ -164,7 +164,7 @@ func (s *Scan) watchLock(ctx context.Context, done <-chan struct{}, name ddl.Nam
 	}
 }
 
-func probeLock(ctx context.Context, probe, observer *link, name ddl.Name) error {
+func probeLock(ctx context.Context, probe, observer *link, name tablename.Name) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Encode returns the JSON of a ledger's Document, or nil if it is empty. It encodes only what
@@ -118,7 +119,7 @@ func (l *Ledger) encodeOutboxes() (texts [][]byte, err error) {
 func (l *Ledger) encodeEntries() (_ [][]byte, err error) {
 	if len(l.byName) != len(l.entries) {
 		l.byName = slices.SortedFunc(maps.Values(l.entries), func(a, b *Entry) int {
-			return cmp.Or(cmp.Compare(a.Sink, b.Sink), cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Table, b.Table))
+			return cmp.Or(cmp.Compare(a.Sink, b.Sink), tablename.Compare(a.TableName(), b.TableName()))
 		})
 	}
 	texts := make([][]byte, len(l.byName))

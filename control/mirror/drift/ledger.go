@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxCompared bounds the results in a status, each of which has metrics of its own.
@@ -163,7 +164,7 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 		l.inheritObstacle(t)
 	}
 	slices.SortFunc(all, func(a, b *Table) int {
-		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Table, b.Table))
+		return tablename.Compare(a.TableName(), b.TableName())
 	})
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
@@ -54,7 +55,7 @@ type RowImageObserved struct {
 	Began time.Time
 	RowImage
 
-	Unlogged map[event.Name][]string // the generated columns that it omits, for the tables of MayLackGenerated
+	Unlogged map[tablename.Name][]string // the generated columns that it omits, for the tables of MayLackGenerated
 }
 
 func (in RowImageObserved) apply(c *change) {
@@ -67,7 +68,7 @@ func (in RowImageObserved) apply(c *change) {
 		c.Save = Unchanged
 	}
 	for _, table := range c.MayLackGenerated(in.Sink) {
-		if slices.Contains(in.Unlogged[event.Name{Schema: table.Schema, Name: table.Table}], c.entries[table].Partial.Column) {
+		if slices.Contains(in.Unlogged[table.TableName()], c.entries[table].Partial.Column) {
 			c.edit(table, SaveNow).Partial.Generated = true
 		}
 	}

@@ -10,14 +10,23 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
-// SinkTable names a table of a sink. An empty Table stands for all of Schema, and an
-// empty Schema for all tables.
+// SinkTable is the stored key of a record: a sink and one of its tables. An empty Table stands
+// for all of Schema, and an empty Schema for all tables.
 type SinkTable struct {
 	Sink   string `json:"sink"`
 	Schema string `json:"schema,omitempty"`
 	Table  string `json:"table,omitempty"`
+}
+
+// TableOf returns the table of a sink with the given name.
+func TableOf(sink string, n tablename.Name) SinkTable { return SinkTable{sink, n.Schema, n.Table} }
+
+// TableName returns the name without the sink.
+func (t SinkTable) TableName() tablename.Name {
+	return tablename.Name{Schema: t.Schema, Table: t.Table}
 }
 
 // Name returns schema.table, with * for all.
@@ -31,9 +40,9 @@ func (t SinkTable) Pattern() string {
 	case t.Schema == "":
 		return "*.*"
 	case t.Table == "":
-		return tablefilter.Literal(t.Schema, "") + "*"
+		return tablefilter.Literal(tablename.Name{Schema: t.Schema}) + "*"
 	}
-	return tablefilter.Literal(t.Schema, t.Table)
+	return tablefilter.Literal(t.TableName())
 }
 
 // IsShared reports whether t stands for several tables.
@@ -45,6 +54,9 @@ type ListedTable struct {
 	Topic    string
 	Caseless bool
 }
+
+// Ref returns the table's name, and how the source compares it.
+func (t ListedTable) Ref() tablename.Ref { return t.TableName().WithCaseless(t.Caseless) }
 
 // Work is what must be done about a table.
 type Work uint8

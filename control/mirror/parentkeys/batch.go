@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -27,8 +28,8 @@ var (
 type Batch struct {
 	Graph *foreignkey.Graph // the foreign keys under which they were read
 
-	mu      *sync.Mutex               // the Store's; it guards the fields below
-	tables  map[foreignkey.Table]bool // those whose drift records stand for the cascades
+	mu      *sync.Mutex             // the Store's; it guards the fields below
+	tables  map[tablename.Name]bool // those whose drift records stand for the cascades
 	since   time.Time
 	opened  time.Time // before its first event, on the clock of the drift records; zero if it was loaded
 	kind    Kind
@@ -37,7 +38,7 @@ type Batch struct {
 	removed bool // from its queue
 	lists   []*keyList
 	byKey   map[*foreignkey.Key]*keyList
-	shared  map[foreignkey.Table]*foreignkey.Key // see canonical
+	shared  map[tablename.Name]*foreignkey.Key // see canonical
 	bytes   int
 	added   int64 // counts the keys, once for each fate
 
@@ -134,16 +135,16 @@ type Task struct {
 
 // Families divides the tables that the keys lead to. No key of one family leads to a table of
 // another, so each can be finished by itself. The oldest keys come first.
-func (b *Batch) Families() (families [][]foreignkey.Table) {
+func (b *Batch) Families() (families [][]tablename.Name) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	tables := reach(b.Graph, b.lists)
-	unassigned := map[foreignkey.Table]bool{}
+	unassigned := map[tablename.Name]bool{}
 	for _, table := range tables {
 		unassigned[table] = true
 	}
-	var family []foreignkey.Table
-	assign := func(table foreignkey.Table) {
+	var family []tablename.Name
+	assign := func(table tablename.Name) {
 		if unassigned[table] {
 			delete(unassigned, table)
 			family = append(family, table)
@@ -166,7 +167,7 @@ func (b *Batch) Families() (families [][]foreignkey.Table) {
 }
 
 // listsOf returns the lists of some children, oldest first.
-func (b *Batch) listsOf(children []foreignkey.Table) (lists []*keyList) {
+func (b *Batch) listsOf(children []tablename.Name) (lists []*keyList) {
 	for _, table := range children {
 		for _, key := range b.Graph.ByChild[table] {
 			if l := b.byKey[key]; l != nil {
@@ -179,7 +180,7 @@ func (b *Batch) listsOf(children []foreignkey.Table) (lists []*keyList) {
 }
 
 // Next returns the most urgent task for some tables, or nil. Its keys remain until it is done.
-func (b *Batch) Next(children []foreignkey.Table) *Task {
+func (b *Batch) Next(children []tablename.Name) *Task {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.removed {

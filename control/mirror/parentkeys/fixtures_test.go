@@ -7,19 +7,22 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/test/fixtures"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
 // requestedScans is a Drift without records.
-type requestedScans []foreignkey.Table
+type requestedScans []foreignkey.SavedName
 
-func (*requestedScans) Cascades() []Record                          { return nil }
-func (r *requestedScans) RequireScan(_ string, t foreignkey.Table)  { *r = append(*r, t) }
-func (*requestedScans) Resolve(string, foreignkey.Table, time.Time) {}
-func (*requestedScans) Now() time.Time                              { return time.Now() }
-func (*requestedScans) Save(context.Context) error                  { return nil }
+func (*requestedScans) Cascades() []Record { return nil }
+func (r *requestedScans) RequireScan(_ string, t tablename.Name) {
+	*r = append(*r, foreignkey.SavedName(t))
+}
+func (*requestedScans) Resolve(string, tablename.Name, time.Time) {}
+func (*requestedScans) Now() time.Time                            { return time.Now() }
+func (*requestedScans) Save(context.Context) error                { return nil }
 
 func TestFixtures(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -68,7 +69,7 @@ func (s *Store) restore(data []byte) error {
 			}
 		}
 		for _, table := range saved.Unsaved {
-			s.drift.RequireScan(sink, table)
+			s.drift.RequireScan(sink, tablename.Name(table))
 		}
 	}
 	return nil

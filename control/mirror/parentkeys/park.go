@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Park is like Finish for a batch that is repaired except in some tables, which must include their
 // descendants. Their keys wait for Resume, and later batches pass them. That is safe because a
 // repair publishes the rows as they are then.
-func (s *Store) Park(sink string, b *Batch, tables []foreignkey.Table) {
+func (s *Store) Park(sink string, b *Batch, tables []tablename.Name) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.Index(s.queues[sink], b)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestParkedKeysOutlastLaterBatchesAndRestarts(t *testing.T) {
@@ -18,7 +18,7 @@ func TestParkedKeysOutlastLaterBatchesAndRestarts(t *testing.T) {
 		}
 		w.read("b", "5")
 		w.keys.Finish("k", w.keys.Begin("k", Children))
-		if want := map[foreignkey.Table]bool{table("b"): true, table("c"): true}; !maps.Equal(w.records, want) {
+		if want := map[tablename.Name]bool{table("b"): true, table("c"): true}; !maps.Equal(w.records, want) {
 			t.Errorf("the records are %v, want %v", w.records, want)
 		}
 		w.save()

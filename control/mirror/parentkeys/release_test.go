@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestFamiliesShareNoChildren(t *testing.T) {
@@ -28,7 +29,7 @@ func TestRepairedFamilyDoesNotWaitForTheOthers(t *testing.T) {
 	w.read("x", "2")
 	b := w.keys.Begin("k", Children)
 	w.keys.Release("k", b, b.Families()[0])
-	waiting := map[foreignkey.Table]bool{table("y"): true}
+	waiting := map[tablename.Name]bool{table("y"): true}
 	if !maps.Equal(w.records, waiting) {
 		t.Errorf("the records are %v, want %v", w.records, waiting)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -31,8 +32,8 @@ type document struct {
 }
 
 type savedSink struct {
-	Batches []savedBatch       `json:"batches,omitempty"`
-	Unsaved []foreignkey.Table `json:"unsaved,omitempty"` // keys that lead to these tables were left out
+	Batches []savedBatch           `json:"batches,omitempty"`
+	Unsaved []foreignkey.SavedName `json:"unsaved,omitempty"` // keys that lead to these tables were left out
 }
 
 type savedBatch struct {
@@ -102,7 +103,9 @@ func (s *Store) changedDocument() (_ *document, revision int64) {
 			if len(saved) > 0 {
 				out.Batches = append(out.Batches, encodeBatch(b, saved))
 			}
-			out.Unsaved = append(out.Unsaved, reach(b.Graph, omitted)...)
+			for _, table := range reach(b.Graph, omitted) {
+				out.Unsaved = append(out.Unsaved, foreignkey.SavedName(table))
+			}
 		}
 		d.Sinks[sink] = out
 	}
@@ -138,8 +141,8 @@ func (s *Store) isHidden(b *Batch, key *foreignkey.Key) bool {
 }
 
 // reach returns the tables that the keys of some lists lead to.
-func reach(graph *foreignkey.Graph, lists []*keyList) []foreignkey.Table {
-	var children []foreignkey.Table
+func reach(graph *foreignkey.Graph, lists []*keyList) []tablename.Name {
+	var children []tablename.Name
 	for _, l := range lists {
 		children = append(children, l.key.Child)
 	}

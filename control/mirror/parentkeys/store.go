@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -21,9 +22,9 @@ type Drift interface {
 	// Cascades returns the records of the cascades that have not been dealt with.
 	Cascades() []Record
 	// RequireScan asks for a full comparison of a table that has records.
-	RequireScan(sink string, table foreignkey.Table)
+	RequireScan(sink string, table tablename.Name)
 	// Resolve clears a table's cascades up to a time, unless it needs a full comparison.
-	Resolve(sink string, table foreignkey.Table, upTo time.Time)
+	Resolve(sink string, table tablename.Name, upTo time.Time)
 	// Now returns the time on the clock of the records.
 	Now() time.Time
 	Save(context.Context) error
@@ -32,7 +33,7 @@ type Drift interface {
 // Record is the drift record of a table's cascades.
 type Record struct {
 	Sink   string
-	Table  foreignkey.Table
+	Table  tablename.Name
 	ByKeys bool // it asks for no full comparison
 }
 
@@ -116,13 +117,13 @@ func (s *Store) Keep(sink string, e event.Drift) bool {
 		b.opened = s.drift.Now()
 		b.bytes = overhead
 	}
-	b.tables[foreignkey.Table{Schema: e.Schema, Table: e.Table}] = true
+	b.tables[e.Ref().Name] = true
 	return b.addTrigger(e.Parents, b.bytes+room)
 }
 
 func (s *Store) newBatch(graph *foreignkey.Graph, since time.Time) *Batch {
-	return &Batch{Graph: graph, mu: &s.mu, since: since, shared: map[foreignkey.Table]*foreignkey.Key{},
-		tables: map[foreignkey.Table]bool{}, byKey: map[*foreignkey.Key]*keyList{}, hidden: map[foreignkey.Tuple]bool{}}
+	return &Batch{Graph: graph, mu: &s.mu, since: since, shared: map[tablename.Name]*foreignkey.Key{},
+		tables: map[tablename.Name]bool{}, byKey: map[*foreignkey.Key]*keyList{}, hidden: map[foreignkey.Tuple]bool{}}
 }
 
 func (s *Store) addBatch(sink string, graph *foreignkey.Graph, since time.Time) *Batch {
@@ -190,13 +191,13 @@ func (s *Store) finish(sink string, b *Batch) {
 }
 
 // Release clears the drift of some tables of a batch, to which none of its unrepaired keys lead.
-func (s *Store) Release(sink string, b *Batch, tables []foreignkey.Table) {
+func (s *Store) Release(sink string, b *Batch, tables []tablename.Name) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.release(sink, b, tables)
 }
 
-func (s *Store) release(sink string, b *Batch, tables []foreignkey.Table) {
+func (s *Store) release(sink string, b *Batch, tables []tablename.Name) {
 	for _, table := range tables {
 		if b.removed || !b.tables[table] {
 			continue
@@ -270,7 +271,7 @@ func (s *Store) discard(sink string) {
 
 // RequireScan asks for a full comparison of a table if an unfinished cascade concerns it, and
 // reports whether one does.
-func (s *Store) RequireScan(sink string, table foreignkey.Table) bool {
+func (s *Store) RequireScan(sink string, table tablename.Name) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	concerned := s.concerns(sink, table)
@@ -280,7 +281,7 @@ func (s *Store) RequireScan(sink string, table foreignkey.Table) bool {
 	return concerned
 }
 
-func (s *Store) concerns(sink string, table foreignkey.Table) bool {
+func (s *Store) concerns(sink string, table tablename.Name) bool {
 	return slices.ContainsFunc(s.queues[sink], func(b *Batch) bool { return b.tables[table] })
 }
 

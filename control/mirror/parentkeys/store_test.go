@@ -14,10 +14,11 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-func table(name string) foreignkey.Table { return foreignkey.Table{Schema: "db", Table: name} }
+func table(name string) tablename.Name { return tablename.Name{Schema: "db", Table: name} }
 
 func reference(child, parent string) *foreignkey.Key {
 	return &foreignkey.Key{Child: table(child), Parent: table(parent), Columns: []string{parent}, ParentColumns: []string{"id"},
@@ -37,8 +38,8 @@ type world struct {
 	keys  *Store
 	graph *foreignkey.Graph
 
-	records, savedRecords map[foreignkey.Table]bool // true if a record needs only keys
-	lastEvent             map[foreignkey.Table]time.Time
+	records, savedRecords map[tablename.Name]bool // true if a record needs only keys
+	lastEvent             map[tablename.Name]time.Time
 	clock                 time.Time
 	document              []byte
 	refuse                func(data []byte) error
@@ -46,7 +47,7 @@ type world struct {
 }
 
 func newWorld(t testing.TB) *world {
-	w := &world{t: t, graph: newGraph(), savedRecords: map[foreignkey.Table]bool{}, lastEvent: map[foreignkey.Table]time.Time{}}
+	w := &world{t: t, graph: newGraph(), savedRecords: map[tablename.Name]bool{}, lastEvent: map[tablename.Name]time.Time{}}
 	w.restart()
 	w.save()
 	return w
@@ -115,13 +116,13 @@ func (w *world) Cascades() (all []Record) {
 	return all
 }
 
-func (w *world) RequireScan(_ string, name foreignkey.Table) {
+func (w *world) RequireScan(_ string, name tablename.Name) {
 	if w.records[name] {
 		w.records[name] = false
 	}
 }
 
-func (w *world) Resolve(_ string, name foreignkey.Table, upTo time.Time) {
+func (w *world) Resolve(_ string, name tablename.Name, upTo time.Time) {
 	if w.records[name] && upTo.After(w.lastEvent[name]) {
 		delete(w.records, name)
 	}
@@ -338,7 +339,7 @@ const version1 = `{"version":1,"sinks":{"k":{"batches":[{"since":"2026-01-02T03:
 	`"parents":[{"key":0,"types":[{"code":15,"meta":40}],"fate":"moved","values":"AgEx"}]}],"unsaved":[{"schema":"db","table":"c"}]}}}`
 
 func TestVersion1(t *testing.T) {
-	w := &world{t: t, document: []byte(version1), savedRecords: map[foreignkey.Table]bool{table("y"): true, table("c"): true}}
+	w := &world{t: t, document: []byte(version1), savedRecords: map[tablename.Name]bool{table("y"): true, table("c"): true}}
 	w.restart()
 	w.expect("y:moved:1", "c")
 }
@@ -346,7 +347,7 @@ func TestVersion1(t *testing.T) {
 func FuzzDocument(f *testing.F) {
 	f.Add([]byte(version1))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		w := &world{t: t, document: data, savedRecords: map[foreignkey.Table]bool{table("y"): true}}
+		w := &world{t: t, document: data, savedRecords: map[tablename.Name]bool{table("y"): true}}
 		count := func() (keys int64) {
 			for _, b := range w.keys.queues["k"] {
 				for _, l := range b.lists {

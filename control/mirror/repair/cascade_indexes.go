@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/index"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/scratch"
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -28,9 +28,9 @@ type indexSet struct {
 
 	store     *index.Store // nil without indexes
 	indexes   map[indexName]*topicIndex
-	split     map[string]bool                // topics whose index did not fit, so that each table gets its own
-	unindexed map[foreignkey.Table]time.Time // until when
-	explained map[foreignkey.Table]bool      // the log says why they need full comparisons
+	split     map[string]bool              // topics whose index did not fit, so that each table gets its own
+	unindexed map[tablename.Name]time.Time // until when
+	explained map[tablename.Name]bool      // the log says why they need full comparisons
 
 	maintained time.Time   // when maintenance was last considered
 	ordinal    int64       // that the sink had acknowledged when it last began
@@ -39,18 +39,18 @@ type indexSet struct {
 
 type indexName struct {
 	topic string
-	table foreignkey.Table // zero unless the topic is split
+	table tablename.Name // zero unless the topic is split
 }
 
 type topicIndex struct {
 	*verify.TopicIndex
 	name indexName
-	user foreignkey.Table // the last one
+	user tablename.Name // the last one
 }
 
 func newIndexSet(space *scratch.Space, log *slog.Logger, progress indexProgress) *indexSet {
 	return &indexSet{space: space, log: log, progress: progress, maintained: time.Now(), indexes: map[indexName]*topicIndex{},
-		split: map[string]bool{}, unindexed: map[foreignkey.Table]time.Time{}, explained: map[foreignkey.Table]bool{}}
+		split: map[string]bool{}, unindexed: map[tablename.Name]time.Time{}, explained: map[tablename.Name]bool{}}
 }
 
 // close deletes all indexes. s may be nil.
@@ -96,7 +96,7 @@ func (s *indexSet) discard(err error) (split bool) {
 }
 
 // doWithout gives up a table's index for a while. Unlike an index that is built again, that needs a person.
-func (s *indexSet) doWithout(table foreignkey.Table, cause error) {
+func (s *indexSet) doWithout(table tablename.Name, cause error) {
 	if time.Now().Before(s.unindexed[table]) {
 		return
 	}
@@ -110,7 +110,7 @@ func (s *indexSet) doWithout(table foreignkey.Table, cause error) {
 
 // get returns an index that is up to date and serves a search. Without disk, that costs a
 // read of the whole topic.
-func (s *indexSet) get(ctx context.Context, name foreignkey.Table, child *verify.Child, search *verify.Search) (*verify.TopicIndex, error) {
+func (s *indexSet) get(ctx context.Context, name tablename.Name, child *verify.Child, search *verify.Search) (*verify.TopicIndex, error) {
 	defer s.progress.end()
 	for time.Now().After(s.unindexed[name]) {
 		fresh := s.store == nil
@@ -130,7 +130,7 @@ func (s *indexSet) get(ctx context.Context, name foreignkey.Table, child *verify
 }
 
 // update builds or extends the index for a table. It drops an outdated one.
-func (s *indexSet) update(ctx context.Context, table foreignkey.Table, child *verify.Child) (*verify.TopicIndex, error) {
+func (s *indexSet) update(ctx context.Context, table tablename.Name, child *verify.Child) (*verify.TopicIndex, error) {
 	x, err := s.open(ctx, table, child)
 	if err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (s *indexSet) update(ctx context.Context, table foreignkey.Table, child *ve
 }
 
 // open returns the index for a table, which may be empty.
-func (s *indexSet) open(ctx context.Context, table foreignkey.Table, child *verify.Child) (_ *topicIndex, err error) {
+func (s *indexSet) open(ctx context.Context, table tablename.Name, child *verify.Child) (_ *topicIndex, err error) {
 	if s.store == nil {
 		s.store, err = index.Open(ctx, s.space)
 		if err != nil {
@@ -216,7 +216,7 @@ func (s *indexSet) follow(ctx context.Context, v *verify.Verifier, x *topicIndex
 }
 
 // explain logs the first reason for which a table's cascades need a full comparison.
-func (s *indexSet) explain(table foreignkey.Table, reason error) {
+func (s *indexSet) explain(table tablename.Name, reason error) {
 	if !s.explained[table] {
 		s.explained[table] = true
 		s.log.Info("a cascade needs a full comparison", "table", table.String(), "reason", reason)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/control/mirror/index"
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestOnlyAnIndexThatIsGivenUpWarns(t *testing.T) {
@@ -17,7 +17,7 @@ func TestOnlyAnIndexThatIsGivenUpWarns(t *testing.T) {
 		t.Errorf("an index that is built again has logged:\n%s", log)
 	}
 	for range 2 {
-		s.doWithout(foreignkey.Table{}, index.ErrUnusable)
+		s.doWithout(tablename.Name{}, index.ErrUnusable)
 	}
 	if log := out.String(); strings.Count(log, "level=WARN") != 1 || !strings.Contains(log, "TMPDIR") {
 		t.Errorf("want one warning with a fix:\n%s", log)

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/index"
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // cascadeRound follows a batch of parent keys through all levels of children. Wherever an index
@@ -18,19 +18,19 @@ import (
 type cascadeRound struct {
 	worker      *cascadeWorker
 	batch       *parentkeys.Batch
-	children    map[foreignkey.Table]*verify.Child
-	givenUp     map[foreignkey.Table]bool
-	unknownDone map[*foreignkey.Key]bool     // the messages that do not show their parent have been compared
-	blocked     []foreignkey.Table           // the locked tables and their descendants
-	searched    map[connector.TableName]bool // see verify.MovedRows
+	children    map[tablename.Name]*verify.Child
+	givenUp     map[tablename.Name]bool
+	unknownDone map[*foreignkey.Key]bool // the messages that do not show their parent have been compared
+	blocked     []tablename.Name         // the locked tables and their descendants
+	searched    map[tablename.Ref]bool   // see verify.MovedRows
 }
 
 func newCascadeRound(w *cascadeWorker, b *parentkeys.Batch) *cascadeRound {
-	return &cascadeRound{worker: w, batch: b, givenUp: map[foreignkey.Table]bool{}, unknownDone: map[*foreignkey.Key]bool{}, searched: map[connector.TableName]bool{}}
+	return &cascadeRound{worker: w, batch: b, givenUp: map[tablename.Name]bool{}, unknownDone: map[*foreignkey.Key]bool{}, searched: map[tablename.Ref]bool{}}
 }
 
 // giveUp asks for full comparisons of a table and its descendants, unless reason is nil.
-func (r *cascadeRound) giveUp(root foreignkey.Table, reason error) {
+func (r *cascadeRound) giveUp(root tablename.Name, reason error) {
 	if reason == nil || r.givenUp[root] {
 		return
 	}
@@ -43,7 +43,7 @@ func (r *cascadeRound) giveUp(root foreignkey.Table, reason error) {
 }
 
 // requireScan reports whether a cascade concerns the table.
-func (r *cascadeRound) requireScan(table foreignkey.Table) bool {
+func (r *cascadeRound) requireScan(table tablename.Name) bool {
 	return r.worker.keys.RequireScan(r.worker.sink, table)
 }
 
@@ -65,8 +65,8 @@ func (r *cascadeRound) run(ctx context.Context) error {
 	return nil
 }
 
-func (r *cascadeRound) repairFamily(ctx context.Context, family []foreignkey.Table) error {
-	r.children = map[foreignkey.Table]*verify.Child{}
+func (r *cascadeRound) repairFamily(ctx context.Context, family []tablename.Name) error {
+	r.children = map[tablename.Name]*verify.Child{}
 	for t := r.batch.Next(family); t != nil; t = r.batch.Next(family) {
 		err := r.do(ctx, t)
 		if errors.Is(err, index.ErrUnusable) || errors.Is(err, verify.ErrOutdated) {
@@ -76,7 +76,7 @@ func (r *cascadeRound) repairFamily(ctx context.Context, family []foreignkey.Tab
 			r.worker.noteLock(t.Key.Child)
 			locked := r.batch.Graph.Subtree(t.Key.Child)
 			r.blocked = append(r.blocked, locked...)
-			family = slices.DeleteFunc(slices.Clone(family), func(table foreignkey.Table) bool { return slices.Contains(locked, table) })
+			family = slices.DeleteFunc(slices.Clone(family), func(table tablename.Name) bool { return slices.Contains(locked, table) })
 			continue
 		}
 		if err != nil && !needsScan(err) {
@@ -90,7 +90,7 @@ func (r *cascadeRound) repairFamily(ctx context.Context, family []foreignkey.Tab
 }
 
 // child returns a table whose topic has all that was logged before the round's cascades.
-func (r *cascadeRound) child(ctx context.Context, name foreignkey.Table) (*verify.Child, error) {
+func (r *cascadeRound) child(ctx context.Context, name tablename.Name) (*verify.Child, error) {
 	if child := r.children[name]; child != nil {
 		return child, nil
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -48,7 +48,7 @@ type cascadeWorker struct {
 	round *cascadeRound // unfinished
 	retry roundRetry
 
-	locked      map[foreignkey.Table]bool // the rounds skip these tables
+	locked      map[tablename.Name]bool // the rounds skip these tables
 	lockedUntil time.Time
 }
 
@@ -266,7 +266,7 @@ func (w *cascadeWorker) noteFailure(ctx context.Context, err error) {
 	}
 }
 
-func (w *cascadeWorker) noteLock(table foreignkey.Table) {
+func (w *cascadeWorker) noteLock(table tablename.Name) {
 	if !w.locked[table] {
 		w.job.log.Info("cascades wait for a table lock", "table", table.String())
 		w.locked[table] = true

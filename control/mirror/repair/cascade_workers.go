@@ -7,7 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 )
 
@@ -37,7 +37,7 @@ func (c *Cascades) worker(id workerID) *cascadeWorker {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.workers[id] == nil {
-		c.workers[id] = &cascadeWorker{workerID: id, keys: c.keys, locked: map[foreignkey.Table]bool{}, flushes: make(chan flushRequest), kept: make(chan struct{}, 1)}
+		c.workers[id] = &cascadeWorker{workerID: id, keys: c.keys, locked: map[tablename.Name]bool{}, flushes: make(chan flushRequest), kept: make(chan struct{}, 1)}
 		wake.Up(c.added)
 	}
 	return c.workers[id]

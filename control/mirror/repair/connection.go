@@ -7,12 +7,12 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/event"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // observer reads metadata. See [verify.Observer].
@@ -20,15 +20,15 @@ type observer interface {
 	List(context.Context) ([]drift.ListedTable, error)
 	InFirstEpoch() bool
 	InspectTopics(ctx context.Context, topics []string) (map[string]ownership.TopicState, error)
-	TopicSettings(context.Context, connector.TableName) (string, error)
+	TopicSettings(context.Context, tablename.Ref) (string, error)
 }
 
 // comparer reads rows and messages. See [verify.Verifier].
 type comparer interface {
-	Comparable(ctx context.Context, selected func(connector.TableName) bool) ([]connector.TableName, error)
-	ProveSmall(ctx context.Context, selected func(connector.TableName) bool) ([]*verify.Result, error)
-	CompareTables(ctx context.Context, selected func(connector.TableName) bool, report func(*verify.Result)) error
-	PublishNewColumns(ctx context.Context, selected func(connector.TableName) bool, send verify.Send, report func(*verify.Result)) error
+	Comparable(ctx context.Context, selected func(tablename.Ref) bool) ([]tablename.Ref, error)
+	ProveSmall(ctx context.Context, selected func(tablename.Ref) bool) ([]*verify.Result, error)
+	CompareTables(ctx context.Context, selected func(tablename.Ref) bool, report func(*verify.Result)) error
+	PublishNewColumns(ctx context.Context, selected func(tablename.Ref) bool, send verify.Send, report func(*verify.Result)) error
 	Repair(context.Context, verify.Send) error
 	Confirm(ctx context.Context, report func(*verify.Result)) error
 	Close()

@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxIdleRounds is how many repairs may leave no fewer differences than an earlier one did.
@@ -29,8 +29,8 @@ type convergence struct {
 
 func (c *convergence) collect(r *verify.Result) { c.results = append(c.results, r) }
 
-func (j *job) sinkTable(n connector.TableName) drift.SinkTable {
-	return drift.SinkTable{Sink: j.sink.Name, Schema: n.Schema, Table: n.Table}
+func (j *job) sinkTable(n tablename.Ref) drift.SinkTable {
+	return drift.TableOf(j.sink.Name, n.Name)
 }
 
 func (j *job) known(r *verify.Result) *drift.Table {

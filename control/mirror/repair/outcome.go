@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func (j *job) report(input drift.Input) { j.Drifts.Report(j.Log, j.cfg.Path(), j.destination, input) }
@@ -96,7 +96,7 @@ func (s *scan) concludeGone(ctx context.Context, table drift.SinkTable, began ti
 	if err := s.schedule.worker.current().observeAccess(ctx); err != nil || s.Drifts.Of(table, "").TableDenied != wasDenied {
 		return err
 	}
-	topic, err := s.schedule.conn.observer.TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
+	topic, err := s.schedule.conn.observer.TopicSettings(ctx, tablename.Ref{Name: table.TableName()})
 	if err == nil {
 		s.report(drift.Gone{Attempt: s.attempt(table, "", began), HasTopic: topic != "", Basis: s.basisHash("")})
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -41,7 +42,7 @@ type Host interface {
 	// RowImage is connector.Connector.RowImage.
 	RowImage(context.Context) (image, fix string, err error)
 	// UnloggedColumns is connector.Connector.UnloggedColumns.
-	UnloggedColumns(context.Context, []connector.TableName) (map[event.Name][]string, error)
+	UnloggedColumns(context.Context, []tablename.Ref) (map[tablename.Name][]string, error)
 	Settings() (*config.Config, *config.Destination)
 	// Ready reports whether a sink is healthy and close to a source that is not stalled,
 	// and no snapshot is queued.

@@ -9,12 +9,12 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // splitRules returns [drift.Sink.Base] and [drift.Sink.Rules], and the column rules among those.
@@ -60,7 +60,7 @@ func splitRules(r bridge.Recipe, d *config.Destination, s *config.Sink) (base st
 	for _, name := range slices.Sorted(maps.Keys(where)) {
 		tables := ""
 		if parts := strings.Split(name, "."); len(parts) == 2 {
-			tables = tablefilter.Literal(parts[0], parts[1])
+			tables = tablefilter.Literal(tablename.Name{Schema: parts[0], Table: parts[1]})
 		}
 		add("where", tables, [2]string{name, where[name]})
 	}
@@ -91,7 +91,7 @@ func ruleMatcher(ctx context.Context, history *schema.History) func(drift.Rule, 
 			names := append(toolcopy.Originals(a.Table), a.Table)
 			return slices.ContainsFunc(names, func(name string) bool { return filters[rule.Tables].Match(a.Schema, name) })
 		}
-		aliases := history.Lineage(ddl.Name{Schema: t.Schema, Table: t.Table}).Aliases("")
+		aliases := history.Lineage(t.TableName()).Aliases("")
 		return matches(event.Alias{Schema: t.Schema, Table: t.Table}) || slices.ContainsFunc(aliases, matches)
 	}
 }

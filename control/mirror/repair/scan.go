@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // scan is one full comparison of some tables of one topic, with its repairs, or else a batch.
@@ -69,7 +69,7 @@ func (s *scan) addDropped(ctx context.Context, topic string) {
 	}
 }
 
-func (s *scan) includes(n connector.TableName) bool { return s.tables[s.sinkTable(n)] }
+func (s *scan) includes(n tablename.Ref) bool { return s.tables[s.sinkTable(n)] }
 
 func (s *scan) attempt(table drift.SinkTable, topic string, began time.Time) drift.Attempt {
 	return drift.Attempt{Table: table, Topic: topic, Began: began, Started: s.started, ReadOnly: s.readOnly, Settings: s.settings}
@@ -193,7 +193,7 @@ func (s *scan) publishNewColumns(ctx context.Context) error {
 	}
 	c := &convergence{job: s.job, comparer: s.schedule.conn.comparer, scan: s}
 	defer c.logRepairs(ctx)
-	selected := func(n connector.TableName) bool { return extended[s.sinkTable(n)] }
+	selected := func(n tablename.Ref) bool { return extended[s.sinkTable(n)] }
 	return c.comparer.PublishNewColumns(ctx, selected, func(r *verify.Request) error { return c.publish(ctx, r) }, c.collect)
 }
 

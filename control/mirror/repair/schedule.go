@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // schedule picks and runs the scans of one sink in one scan slot.
@@ -238,7 +238,7 @@ func (s *schedule) isHopeless(ctx context.Context, r *drift.Record) bool {
 	if s.connect() != nil {
 		return false
 	}
-	selected := func(n connector.TableName) bool { return s.sinkTable(n) == r.SinkTable }
+	selected := func(n tablename.Ref) bool { return s.sinkTable(n) == r.SinkTable }
 	names, err := s.conn.comparer.Comparable(ctx, selected)
 	return err == nil && !slices.ContainsFunc(names, selected)
 }

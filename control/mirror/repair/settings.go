@@ -9,7 +9,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
@@ -84,7 +83,7 @@ func oversizeHash(policy string, limit int) string { return drift.Hash(policy, l
 func selectorOf(d *config.Destination, s *config.Sink, history *schema.History) drift.Selector {
 	isNoOutbox, selection := factory.MatchTables(state.WithoutOutboxes(s)), factory.NewSelection(d, s, history)
 	return func(t drift.SinkTable, caseless bool) bool {
-		name := connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: caseless}
+		name := t.TableName().WithCaseless(caseless)
 		return isNoOutbox(name) && selection.Publishes(name)
 	}
 }

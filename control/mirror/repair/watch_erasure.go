@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -87,7 +87,7 @@ func (w *watcher) erase(ctx context.Context) (map[string]sink.Erasure, error) {
 func (w *watcher) rowTopics(tables *tableList) (topics []string) {
 	hasRows := factory.MatchTables(state.WithoutOutboxes(w.sink))
 	isKeyed := func(t drift.SinkTable) bool {
-		return hasRows(connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: true}) && !w.lacksKey(t)
+		return hasRows(t.TableName().WithCaseless(true)) && !w.lacksKey(t)
 	}
 	for _, topic := range tables.topics {
 		if slices.ContainsFunc(tables.byTopic[topic], isKeyed) {
@@ -121,11 +121,11 @@ func (w *watcher) rollSegments(ctx context.Context, v *verify.Verifier, tables *
 	if err != nil {
 		return err
 	}
-	sinkTable := func(name connector.TableName) drift.SinkTable {
-		return drift.SinkTable{Sink: w.sink.Name, Schema: name.Schema, Table: name.Table}
+	sinkTable := func(name tablename.Ref) drift.SinkTable {
+		return drift.TableOf(w.sink.Name, name.Name)
 	}
 	// After a failed verify, the topic may be the last good copy of an unchecked table.
-	mayRead := func(name connector.TableName) bool {
+	mayRead := func(name tablename.Ref) bool {
 		return drift.Decide(w.Drifts.Of(sinkTable(name), ""), w.settings).State != admin.TableUnchecked
 	}
 	send := func(r *verify.Request) error { return w.Host.Publish(ctx, r, verify.ErasureReason) }
@@ -138,7 +138,7 @@ func (w *watcher) rollSegments(ctx context.Context, v *verify.Verifier, tables *
 		if !known || slices.ContainsFunc(observed.Ends, func(end int64) bool { return end < 0 }) {
 			failure = errors.New("the end of topic " + topic + " is unknown")
 		}
-		has := func(name connector.TableName) bool { return tables.topicOf[sinkTable(name)] == topic }
+		has := func(name tablename.Ref) bool { return tables.topicOf[sinkTable(name)] == topic }
 		err := v.RollSegments(ctx, verify.IdleTopic{Name: topic, Ends: observed.Ends, RollsAfter: e.RollsAfter, Has: has, MayRead: mayRead}, send)
 		switch {
 		case observed.GrantCommand != "":

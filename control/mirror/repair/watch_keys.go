@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 )
@@ -26,7 +25,7 @@ func (w *watcher) observeKeys(ctx context.Context) {
 			continue
 		}
 		// Its messages can have keys although the table has none.
-		chosenKey := len(patterns) > 0 && hasKeyColumns(connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: true})
+		chosenKey := len(patterns) > 0 && hasKeyColumns(t.TableName().WithCaseless(true))
 		lacksKey := t.LacksKey() && !chosenKey
 		keyless[t.Topic] = keyless[t.Topic] || lacksKey
 		unproven[t.Topic] = unproven[t.Topic] || t.Absent > 0 || drift.Decide(t, w.settings).State != admin.TableEqual

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // settingsRecheck is how long a topic's settings count as right, unless it is seen to expire messages.
@@ -116,7 +116,7 @@ func (w *watcher) describeKeys(ctx context.Context, v *verify.Verifier, tables *
 	if len(unknown) == 0 {
 		return nil
 	}
-	withKeys, err := v.TablesWithKeys(ctx, func(n connector.TableName) bool { return unknown[w.sinkTable(n)] })
+	withKeys, err := v.TablesWithKeys(ctx, func(n tablename.Ref) bool { return unknown[w.sinkTable(n)] })
 	if err != nil {
 		return err
 	}

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -150,9 +150,9 @@ func (w *watcher) observeRowImage(ctx context.Context) {
 	if fix != "" {
 		in.RowImage = drift.RowImage{Value: image, Fix: fix}
 	}
-	var tables []connector.TableName
+	var tables []tablename.Ref
 	for _, t := range w.Drifts.MayLackGenerated(w.sink.Name) {
-		tables = append(tables, connector.TableName{Schema: t.Schema, Table: t.Table})
+		tables = append(tables, tablename.Ref{Name: t.TableName()})
 	}
 	if len(tables) > 0 && fix == "" {
 		in.Unlogged, err = w.Host.UnloggedColumns(ctx, tables)

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // The work of one round. Kafka describes all topics with a few requests. Pulsar needs some for
@@ -144,7 +144,7 @@ func (j *job) observeBasis(ctx context.Context, o observer, t *drift.Table) {
 func (j *job) basis(ctx context.Context, o observer, table drift.SinkTable, obstacle policy.Obstacle) (_ string, err error) {
 	var topic string
 	if dependsOnTopic(obstacle) {
-		topic, err = o.TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
+		topic, err = o.TopicSettings(ctx, tablename.Ref{Name: table.TableName()})
 	}
 	return j.basisHash(topic), err
 }

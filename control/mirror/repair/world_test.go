@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
@@ -214,22 +215,22 @@ func (w *world) table(name string) *simTable {
 	return w.tables[slices.IndexFunc(w.tables, func(t *simTable) bool { return t.Table == name })]
 }
 
-func (t *simTable) name() connector.TableName {
-	return connector.TableName{Schema: t.Schema, Table: t.Table}
+func (t *simTable) name() tablename.Ref {
+	return tablename.Ref{Schema: t.Schema, Table: t.Table}
 }
 
-func (w *world) Unreadable(context.Context, []connector.TableName) (hidden []connector.UnreadableTable, err error) {
+func (w *world) Unreadable(context.Context, []tablename.Ref) (hidden []connector.UnreadableTable, err error) {
 	err = w.ask(func() {
 		for _, t := range w.tables {
 			if t.hidden {
-				hidden = append(hidden, connector.UnreadableTable{TableName: t.name(), Grant: "GRANT"})
+				hidden = append(hidden, connector.UnreadableTable{Ref: t.name(), Grant: "GRANT"})
 			}
 		}
 	})
 	return hidden, err
 }
 
-func (w *world) UnloggedColumns(context.Context, []connector.TableName) (map[event.Name][]string, error) {
+func (w *world) UnloggedColumns(context.Context, []tablename.Ref) (map[tablename.Name][]string, error) {
 	return nil, w.ask(func() {})
 }
 

@@ -9,13 +9,13 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // simVerifier implements observer and comparer. It uses the real policy.
@@ -45,7 +45,7 @@ func (v *simVerifier) Close() {
 
 func (*simVerifier) InFirstEpoch() bool { return true }
 
-func (v *simVerifier) TopicSettings(context.Context, connector.TableName) (string, error) {
+func (v *simVerifier) TopicSettings(context.Context, tablename.Ref) (string, error) {
 	return "compact", v.world.ask(func() {})
 }
 
@@ -73,17 +73,17 @@ func (v *simVerifier) InspectTopics(ctx context.Context, topics []string) (map[s
 	})
 }
 
-func (v *simVerifier) Comparable(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, err error) {
+func (v *simVerifier) Comparable(ctx context.Context, selected func(tablename.Ref) bool) (names []tablename.Ref, err error) {
 	tables, err := v.List(ctx)
 	for _, t := range tables {
-		if selected(verify.TableName(t)) {
-			names = append(names, verify.TableName(t))
+		if selected(t.Ref()) {
+			names = append(names, t.Ref())
 		}
 	}
 	return names, err
 }
 
-func (v *simVerifier) CompareTables(ctx context.Context, selected func(connector.TableName) bool, report func(*verify.Result)) error {
+func (v *simVerifier) CompareTables(ctx context.Context, selected func(tablename.Ref) bool, report func(*verify.Result)) error {
 	names, err := v.Comparable(ctx, selected)
 	if len(names) == 0 {
 		return err
@@ -97,7 +97,7 @@ func (v *simVerifier) CompareTables(ctx context.Context, selected func(connector
 }
 
 // ProveSmall counts as a scan of the tables that it proves.
-func (v *simVerifier) ProveSmall(ctx context.Context, selected func(connector.TableName) bool) (proven []*verify.Result, _ error) {
+func (v *simVerifier) ProveSmall(ctx context.Context, selected func(tablename.Ref) bool) (proven []*verify.Result, _ error) {
 	if err := locked(v.world, v.world.admitSession); err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func (v *simVerifier) ProveSmall(ctx context.Context, selected func(connector.Ta
 }
 
 // PublishNewColumns takes as long as a scan, and repairs the stale rows from before it began.
-func (v *simVerifier) PublishNewColumns(ctx context.Context, selected func(connector.TableName) bool, send verify.Send, report func(*verify.Result)) error {
+func (v *simVerifier) PublishNewColumns(ctx context.Context, selected func(tablename.Ref) bool, send verify.Send, report func(*verify.Result)) error {
 	names, err := v.Comparable(ctx, selected)
 	if len(names) == 0 {
 		return err

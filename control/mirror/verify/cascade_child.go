@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/index"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Child is a table that foreign keys change. It finds the messages of the rows that refer to
@@ -44,8 +44,8 @@ type Parents struct {
 }
 
 // OpenChild describes a table of graph.
-func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name foreignkey.Table) (*Child, error) {
-	s, err := v.env.prepare(ctx, func(n connector.TableName) bool { return graphName(n) == name })
+func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name tablename.Name) (*Child, error) {
+	s, err := v.env.prepare(ctx, func(n tablename.Ref) bool { return n.Folded() == name })
 	switch {
 	case err != nil:
 		return nil, err
@@ -67,13 +67,9 @@ func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name 
 	return c, nil
 }
 
-func graphName(n connector.TableName) foreignkey.Table {
-	return foreignkey.NewTable(n.Schema, n.Table, n.Caseless)
-}
-
 // describeChild returns a Child without a topic.
 func (s *shaper) describeChild(ctx context.Context, graph *foreignkey.Graph, t *table) (*Child, error) {
-	c := &Child{table: t, graph: graph, keys: graph.ByChild[graphName(t.name)], targets: map[*foreignkey.Key]int{}}
+	c := &Child{table: t, graph: graph, keys: graph.ByChild[t.name.Folded()], targets: map[*foreignkey.Key]int{}}
 	c.definition = t.definition
 	for _, key := range c.keys {
 		columns, err := s.describeColumns(ctx, t, key.Columns)
@@ -83,7 +79,7 @@ func (s *shaper) describeChild(ctx context.Context, graph *foreignkey.Graph, t *
 		c.referring = append(c.referring, columns)
 	}
 	var described []foreignkey.Tuple
-	for _, key := range graph.ByParent[graphName(t.name)] {
+	for _, key := range graph.ByParent[t.name.Folded()] {
 		names := foreignkey.NewTuple(key.ParentColumns)
 		if !slices.Contains(described, names) {
 			columns, err := s.describeColumns(ctx, t, key.ParentColumns)
@@ -119,13 +115,13 @@ func (c *childColumns) describeNulls(omitted bool) string {
 func (c *Child) openSiblings(ctx context.Context) (siblings []*Child, _ error) {
 	s := c.topicReader.env
 	wanted := s.routedTo(c.Topic())
-	maps.DeleteFunc(wanted, func(n connector.TableName, _ bool) bool {
-		return n == c.Name() || len(c.graph.ByChild[graphName(n)]) == 0
+	maps.DeleteFunc(wanted, func(n tablename.Ref, _ bool) bool {
+		return n == c.Name() || len(c.graph.ByChild[n.Folded()]) == 0
 	})
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	selected, err := s.prepare(ctx, func(n connector.TableName) bool { return wanted[n] })
+	selected, err := s.prepare(ctx, func(n tablename.Ref) bool { return wanted[n] })
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +138,7 @@ func (c *Child) openSiblings(ctx context.Context) (siblings []*Child, _ error) {
 }
 
 // Name returns the table's name as the source lists it.
-func (c *Child) Name() connector.TableName { return c.table.name }
+func (c *Child) Name() tablename.Ref { return c.table.name }
 
 // Topic returns the name of the table's topic.
 func (c *Child) Topic() string { return c.topicReader.topic.name }

@@ -10,12 +10,12 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/index"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
@@ -256,10 +256,10 @@ func (k *keyColumns) condition(parents *Parents) (string, error) {
 			if mayDifferInPadding := c.Class == event.ClassChar && c.Type != parents.Types[i].Code; mayDifferInPadding {
 				const anyPadding = "(%[1]s=_utf8mb4 X'%[2]x' OR %[1]s BETWEEN _utf8mb4 X'%[2]x' AND _utf8mb4 X'%[3]x')"
 				literal = strings.TrimRight(literal, " ")
-				terms = append(terms, fmt.Sprintf(anyPadding, snapshot.Quote(c.Name), literal, literal+" !"))
+				terms = append(terms, fmt.Sprintf(anyPadding, tablename.Quote(c.Name), literal, literal+" !"))
 				continue
 			}
-			terms = append(terms, snapshot.Quote(c.Name)+"="+sqlLiteral(c.Column, literal))
+			terms = append(terms, tablename.Quote(c.Name)+"="+sqlLiteral(c.Column, literal))
 		}
 		alternatives = append(alternatives, strings.Join(terms, " AND "))
 	}

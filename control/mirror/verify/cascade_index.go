@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/index"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -113,7 +113,7 @@ func (x *TopicIndex) rewind(joined []*Child) {
 // Follow reads the topic of x up to its end, and removes the tables that the sink no longer
 // publishes to it. It describes no table.
 func (v *Verifier) Follow(ctx context.Context, x *TopicIndex) error {
-	s, err := v.env.prepare(ctx, func(connector.TableName) bool { return false })
+	s, err := v.env.prepare(ctx, func(tablename.Ref) bool { return false })
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -52,7 +53,7 @@ func TestCascadeRound(t *testing.T) {
 	}
 	saved.ParentKeys.Configure([]string{"k"}, nil)
 	refer := func(child, parent string) *foreignkey.Key {
-		return &foreignkey.Key{Child: foreignkey.NewTable("shop", child, false), Parent: foreignkey.NewTable("shop", parent, false),
+		return &foreignkey.Key{Child: tablename.Name{Schema: "shop", Table: child}, Parent: tablename.Name{Schema: "shop", Table: parent},
 			Columns: []string{"id"}, ParentColumns: []string{"id"}, OnDelete: foreignkey.Cascade}
 	}
 	top := refer("a", "parent")

@@ -6,16 +6,16 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/bridge/transform"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/index"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // indexedTables is the tables of a TopicIndex. It outlasts the Verifier that has described them.
 type indexedTables struct {
 	disk   *index.Topic // nil for a filter
-	byName map[connector.TableName]*indexedTable
+	byName map[tablename.Ref]*indexedTable
 
 	// In an anonymous topic, any message may belong to any table. Those that read messages alike
 	// share an indexedTable, and identities has all tables of the topic.
@@ -80,7 +80,7 @@ func (s *indexedTables) add(children []*Child) (joined []*Child, _ error) {
 
 func (s *indexedTables) put(c *Child, t *indexedTable) {
 	if s.byName == nil {
-		s.byName = map[connector.TableName]*indexedTable{}
+		s.byName = map[tablename.Ref]*indexedTable{}
 	}
 	s.byName[c.Name()] = t
 }
@@ -118,9 +118,9 @@ func (s *indexedTables) renumber() {
 }
 
 // keep removes all tables but the named ones.
-func (s *indexedTables) keep(names map[connector.TableName]bool) error {
+func (s *indexedTables) keep(names map[tablename.Ref]bool) error {
 	before := len(s.byName)
-	maps.DeleteFunc(s.byName, func(name connector.TableName, _ *indexedTable) bool { return !names[name] })
+	maps.DeleteFunc(s.byName, func(name tablename.Ref, _ *indexedTable) bool { return !names[name] })
 	if len(s.byName) == before {
 		return nil
 	}

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -99,8 +99,8 @@ func (s *services) countPartitions(ctx context.Context, topics ...string) (map[s
 
 func (s *services) driftSettings() drift.Settings { return state.DriftSettings(s.sink) }
 
-func (s *services) sinkTable(name connector.TableName) drift.SinkTable {
-	return drift.SinkTable{Sink: s.sink.Name, Schema: name.Schema, Table: name.Table}
+func (s *services) sinkTable(name tablename.Ref) drift.SinkTable {
+	return drift.TableOf(s.sink.Name, name.Name)
 }
 
 func (s *services) atLeastOnce() bool { return s.sink.Kafka != nil && !factory.ExactlyOnce(s.sink) }

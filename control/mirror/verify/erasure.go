@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -40,8 +40,8 @@ type IdleTopic struct {
 	Name       string
 	Ends       []int64       // see ownership.TopicState
 	RollsAfter time.Duration // see sink.Erasure
-	Has        func(connector.TableName) bool
-	MayRead    func(connector.TableName) bool // whether a row of the table may replace its message
+	Has        func(tablename.Ref) bool
+	MayRead    func(tablename.Ref) bool // whether a row of the table may replace its message
 }
 
 // RollSegments publishes one message again in each idle partition of a Kafka topic, so that the broker
@@ -165,7 +165,7 @@ func (s *environment) repeatTombstone(ctx context.Context, tables []*table, tail
 }
 
 // repeatRow returns a request for the first row that belongs in a partition.
-func (s *environment) repeatRow(ctx context.Context, tables []*table, mayRead func(connector.TableName) bool, partition int32) (*Request, error) {
+func (s *environment) repeatRow(ctx context.Context, tables []*table, mayRead func(tablename.Ref) bool, partition int32) (*Request, error) {
 	errSearched := errors.New("the search has ended")
 	var request *Request
 	var searched int64

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // rowKey is a followed key, in the types of one table.
@@ -68,7 +68,7 @@ func (k *rowKey) find(ctx context.Context, from source, visit func(*event.Event)
 	if t.usesOwnKey() {
 		return from.Lookup(ctx, t.name, t.definition, [][]byte{k.image}, found)
 	}
-	indexes, err := from.Indexes(ctx, map[connector.TableName][]string{t.name: t.keyColumnNames()})
+	indexes, err := from.Indexes(ctx, map[tablename.Ref][]string{t.name: t.keyColumnNames()})
 	if err != nil {
 		return err
 	}

@@ -7,15 +7,15 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
 // outboxOf returns the rule that makes a table an outbox, or nil.
-func (s *services) outboxOf(name connector.TableName) *config.Outbox {
+func (s *services) outboxOf(name tablename.Ref) *config.Outbox {
 	i := slices.IndexFunc(s.sink.Outbox, func(o config.Outbox) bool { return matches([]string{o.Table}, name) })
 	if i < 0 {
 		return nil

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/removal"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -36,10 +36,10 @@ type guard struct {
 	rows     []guardedRow
 	byKey    map[brokerKey][]*guardedRow
 
-	reading  *environment                 // of CatchUp
-	encoding *environment                 // of Observe
-	routed   map[connector.TableName]bool // whether a table has the topic; of Observe
-	blind    bool                         // Observe could not encode an event
+	reading  *environment           // of CatchUp
+	encoding *environment           // of Observe
+	routed   map[tablename.Ref]bool // whether a table has the topic; of Observe
+	blind    bool                   // Observe could not encode an event
 }
 
 // brokerKey is equal for the keys that replace each other in a partition.
@@ -58,7 +58,7 @@ func (r *guardedRow) mayBeIn(partition int32) bool {
 
 // NewGuard is a removal.NewGuard for the sink.
 func (r RunningSink) NewGuard(ctx context.Context, deletes *event.Event, compared [][2]int64) (_ removal.Guard, err error) {
-	g := &guard{compared: compared, rows: make([]guardedRow, deletes.Rows), byKey: map[brokerKey][]*guardedRow{}, routed: map[connector.TableName]bool{}}
+	g := &guard{compared: compared, rows: make([]guardedRow, deletes.Rows), byKey: map[brokerKey][]*guardedRow{}, routed: map[tablename.Ref]bool{}}
 	g.reading, err = r.openEnvironment(ctx)
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (r RunningSink) NewGuard(ctx context.Context, deletes *event.Event, compare
 	if err != nil {
 		return nil, err
 	}
-	g.topic = g.encoding.topicOf(ctx, nameOf(deletes.Table))
+	g.topic = g.encoding.topicOf(ctx, deletes.Table.Ref())
 	g.encoding.format.partitions[g.topic] = g.encoding.saved.Partitions[g.topic]
 	return g, g.watchAll(ctx, deletes)
 }
@@ -81,10 +81,6 @@ func (r RunningSink) openEnvironment(ctx context.Context) (*environment, error) 
 	opts := Options{Drift: r.Drift, Acknowledged: r.Acknowledged, Cursor: r.Cursor}
 	s := newEnvironment(&services{opts: opts, cfg: r.Config, destination: r.Destination, sink: r.Settings, store: r.Store, broker: out})
 	return s, s.loadFormat(ctx)
-}
-
-func nameOf(t *event.Table) connector.TableName {
-	return connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}
 }
 
 func (g *guard) watchAll(ctx context.Context, deletes *event.Event) error {
@@ -175,7 +171,7 @@ func (g *guard) awaitOrdinal(ctx context.Context, ordinal int64) error {
 func (g *guard) Observe(e *event.Event) {
 	ctx := context.Background() // a previewer does no I/O
 	s := g.encoding
-	name := nameOf(e.Table)
+	name := e.Table.Ref()
 	if _, known := g.routed[name]; !known {
 		g.routed[name] = matches(s.sink.Tables, name) && s.topicOf(ctx, name) == g.topic
 	}

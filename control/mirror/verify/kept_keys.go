@@ -62,7 +62,7 @@ func (c decider) countKeptKeys(ctx context.Context) (keys int64) {
 	log := c.env.opts.Drift
 	for _, r := range log.FindRecords(c.env.sink.Name, func(r *drift.Record) bool { return r.Cause == event.DriftDrop && !r.IsShared() }) {
 		t := log.Of(r.SinkTable, "")
-		name := TableName(drift.ListedTable{SinkTable: r.SinkTable, Caseless: c.topic.tables[0].name.Caseless})
+		name := r.TableName().WithCaseless(c.topic.tables[0].name.Caseless)
 		switch {
 		case !t.WasDropped() || c.env.topicOf(ctx, name) != c.topic.name:
 		case t.Checked.Before(t.Dropped): // they have not been counted, or cannot be without a definition

@@ -5,17 +5,17 @@ import (
 	"math"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // catalog knows which tables the sink publishes to which topics.
 type catalog struct {
 	*shaper
 	listing *listing
-	dropped map[connector.TableName]string // the last definitions of the tables that the source takes as empty
+	dropped map[tablename.Ref]string // the last definitions of the tables that the source takes as empty
 }
 
 // listing is the tables that the sink publishes, with their topics.
@@ -52,7 +52,7 @@ func (s *catalog) list(ctx context.Context) ([]drift.ListedTable, error) {
 
 // publishedTables matches the tables that the sink selects and does not hold back. Call it after
 // listing them, so that none is newer than its lineage.
-func (s *catalog) publishedTables(ctx context.Context) (func(connector.TableName) bool, error) {
+func (s *catalog) publishedTables(ctx context.Context) (func(tablename.Ref) bool, error) {
 	history := s.opts.History
 	if history == nil && s.history != nil && factory.HasRowRules(s.destination) {
 		cursor, err := s.loadCursor(ctx)
@@ -74,14 +74,9 @@ func (s *catalog) publishedTables(ctx context.Context) (func(connector.TableName
 }
 
 // topicOf ignores a routing error, which comes up again in describe.
-func (s *catalog) topicOf(ctx context.Context, name connector.TableName) string {
-	to, _ := s.format.shaped.Preview(ctx, &event.Event{Table: &event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless}}, nil)
+func (s *catalog) topicOf(ctx context.Context, name tablename.Ref) string {
+	to, _ := s.format.shaped.Preview(ctx, &event.Event{Table: event.TableOf(name)}, nil)
 	return to.Topic
-}
-
-// TableName returns a table's name as the connector has it.
-func TableName(t drift.ListedTable) connector.TableName {
-	return connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: t.Caseless}
 }
 
 // findDropped returns the tables that automatic repairs compare as empty ones.
@@ -89,13 +84,13 @@ func (s *catalog) findDropped(ctx context.Context) (tables []drift.ListedTable) 
 	for name := range s.dropped {
 		s.source.AssumeEmpty(name, "")
 	}
-	s.dropped = map[connector.TableName]string{}
+	s.dropped = map[tablename.Ref]string{}
 	for _, r := range s.opts.Drift.FindRecords(s.sink.Name, func(r *drift.Record) bool { return r.Definition != "" }) {
 		if s.opts.Automatic == nil || slices.ContainsFunc(s.listing.tables, func(t drift.ListedTable) bool { return t.SinkTable == r.SinkTable }) {
 			continue
 		}
 		t := drift.ListedTable{SinkTable: r.SinkTable, Caseless: s.listing.caseless}
-		if name := TableName(t); matches(s.destination.Tables, name) && matches(factory.PublishedTables(s.destination, s.sink), name) {
+		if name := t.Ref(); matches(s.destination.Tables, name) && matches(factory.PublishedTables(s.destination, s.sink), name) {
 			t.Topic, s.dropped[name] = s.topicOf(ctx, name), r.Definition
 			s.source.AssumeEmpty(name, r.Definition)
 			tables = append(tables, t)
@@ -105,18 +100,18 @@ func (s *catalog) findDropped(ctx context.Context) (tables []drift.ListedTable) 
 }
 
 // routedTo returns the listed tables of a topic.
-func (s *catalog) routedTo(topic string) map[connector.TableName]bool {
-	names := map[connector.TableName]bool{}
+func (s *catalog) routedTo(topic string) map[tablename.Ref]bool {
+	names := map[tablename.Ref]bool{}
 	for _, t := range s.listing.tables {
 		if t.Topic == topic {
-			names[TableName(t)] = true
+			names[t.Ref()] = true
 		}
 	}
 	return names
 }
 
 // route returns the topics of the selected tables, in the order of the listing, and all tables of each.
-func (s *catalog) route(ctx context.Context, selected func(connector.TableName) bool) (topics []string, routed map[string][]connector.TableName, err error) {
+func (s *catalog) route(ctx context.Context, selected func(tablename.Ref) bool) (topics []string, routed map[string][]tablename.Ref, err error) {
 	if s.listing == nil || s.listing.version != s.opts.Drift.TablesVersion() {
 		_, err = s.list(ctx)
 	} else {
@@ -126,16 +121,16 @@ func (s *catalog) route(ctx context.Context, selected func(connector.TableName) 
 		return nil, nil, err
 	}
 	tables := slices.Concat(s.listing.tables, s.findDropped(ctx))
-	routed = map[string][]connector.TableName{}
+	routed = map[string][]tablename.Ref{}
 	for _, t := range tables {
-		if routed[t.Topic] == nil && selected(TableName(t)) {
+		if routed[t.Topic] == nil && selected(t.Ref()) {
 			topics = append(topics, t.Topic)
-			routed[t.Topic] = []connector.TableName{}
+			routed[t.Topic] = []tablename.Ref{}
 		}
 	}
 	for _, t := range tables {
 		if routed[t.Topic] != nil {
-			routed[t.Topic] = append(routed[t.Topic], TableName(t))
+			routed[t.Topic] = append(routed[t.Topic], t.Ref())
 		}
 	}
 	return topics, routed, nil

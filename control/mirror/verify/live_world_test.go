@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -144,19 +145,19 @@ func (w *LiveWorld) Unchanged(_ context.Context, _, _ event.Position, match func
 	return false, nil
 }
 
-func (w *LiveWorld) Tables(context.Context, int) (names []connector.TableName, _ error) {
+func (w *LiveWorld) Tables(context.Context, int) (names []tablename.Ref, _ error) {
 	for _, name := range w.names {
-		names = append(names, connector.TableName{Schema: "shop", Table: name})
+		names = append(names, tablename.Ref{Schema: "shop", Table: name})
 	}
 	return names, nil
 }
 
-func (w *LiveWorld) Table(_ context.Context, name connector.TableName) (*event.Table, error) {
+func (w *LiveWorld) Table(_ context.Context, name tablename.Ref) (*event.Table, error) {
 	return w.definition(name.Table, w.columns[name.Table]), nil
 }
 
-func (w *LiveWorld) DescribeAll(_ context.Context, names []connector.TableName) (map[connector.TableName]connector.DescribedTable, error) {
-	tables := map[connector.TableName]connector.DescribedTable{}
+func (w *LiveWorld) DescribeAll(_ context.Context, names []tablename.Ref) (map[tablename.Ref]connector.DescribedTable, error) {
+	tables := map[tablename.Ref]connector.DescribedTable{}
 	for _, name := range names {
 		readAll := func(ctx context.Context, maxRows int) (*event.Event, error) {
 			all := w.rowEvent(rowOf(name.Table, 0, 0))
@@ -176,7 +177,7 @@ func (w *LiveWorld) DescribeAll(_ context.Context, names []connector.TableName) 
 	return tables, nil
 }
 
-func (w *LiveWorld) Scan(ctx context.Context, name connector.TableName, where string, maxRows int, visit func(*event.Event) error) error {
+func (w *LiveWorld) Scan(ctx context.Context, name tablename.Ref, where string, maxRows int, visit func(*event.Event) error) error {
 	if err := w.beforeRows(name.Table); err != nil {
 		return err
 	}

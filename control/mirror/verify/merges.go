@@ -7,11 +7,10 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -29,12 +28,12 @@ type Merges struct {
 
 	mu       sync.Mutex
 	listed   time.Time
-	samples  map[string][]foreignkey.Table // by topic
+	samples  map[string][]tablename.Name // by topic
 	verdicts map[mergeQuestion]bool
 }
 
 type mergeQuestion struct {
-	table   foreignkey.Table
+	table   tablename.Name
 	samples int
 }
 
@@ -43,7 +42,7 @@ func (m *Merges) NoteTable(t *event.Table, topic string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.followListing(t.Caseless)
-	m.add(topic, foreignkey.NewTable(t.Schema, t.Name, t.Caseless))
+	m.add(topic, t.Ref().Folded())
 }
 
 // SharesKeys implements encode.Merges. It is false for a table that cannot be repaired.
@@ -55,15 +54,15 @@ func (m *Merges) SharesKeys(t *event.Table, topic string) bool {
 	if len(samples) < 2 {
 		return false
 	}
-	q := mergeQuestion{foreignkey.NewTable(t.Schema, t.Name, t.Caseless), len(samples)}
+	q := mergeQuestion{t.Ref().Folded(), len(samples)}
 	if _, known := m.verdicts[q]; !known {
 		previewer, err := m.NewPreviewer()
-		m.verdicts[q] = err != nil || slices.ContainsFunc(samples, func(other foreignkey.Table) bool {
-			name := connector.TableName{Schema: other.Schema, Table: other.Table}
+		m.verdicts[q] = err != nil || slices.ContainsFunc(samples, func(other tablename.Name) bool {
+			name := tablename.Ref{Name: other}
 			return other != q.table && KeysIgnoreName(context.Background(), previewer, t, name) // that does no I/O
 		})
 	}
-	return m.verdicts[q] && !m.Drift.Of(drift.SinkTable{Sink: m.Sink, Schema: t.Schema, Table: t.Name}, "").Incomparable()
+	return m.verdicts[q] && !m.Drift.Of(drift.TableOf(m.Sink, t.TableName()), "").Incomparable()
 }
 
 func (m *Merges) followListing(caseless bool) {
@@ -73,16 +72,16 @@ func (m *Merges) followListing(caseless bool) {
 		return
 	}
 	if !known || len(m.samples)+len(m.verdicts) > maxMergeEntries {
-		m.samples = map[string][]foreignkey.Table{}
+		m.samples = map[string][]tablename.Name{}
 		m.verdicts = map[mergeQuestion]bool{}
 	}
 	m.listed = listed
 	for _, t := range tables {
-		m.add(t.Topic, foreignkey.NewTable(t.Schema, t.Table, caseless))
+		m.add(t.Topic, t.TableName().Fold(caseless))
 	}
 }
 
-func (m *Merges) add(topic string, name foreignkey.Table) {
+func (m *Merges) add(topic string, name tablename.Name) {
 	if samples := m.samples[topic]; len(samples) < SampledTables && !slices.Contains(samples, name) {
 		m.samples[topic] = append(samples, name)
 	}

@@ -5,11 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // These keep one SQL condition within the range optimizer's memory, beyond which the server scans.
@@ -21,18 +19,18 @@ const (
 // MovedRows is a search for the rows whose messages were removed by deletes from other tables of their topic.
 type MovedRows struct {
 	Deleted  []Parents
-	Searched map[connector.TableName]bool // lets it resume after an error
+	Searched map[tablename.Ref]bool // lets it resume after an error
 	Send     Send
 
-	GiveUp     func(foreignkey.Table, error) // only a full comparison can follow the keys of this table
-	Unsearched func(drift.SinkTable)         // a lookup would scan this table
+	GiveUp     func(tablename.Name, error) // only a full comparison can follow the keys of this table
+	Unsearched func(drift.SinkTable)       // a lookup would scan this table
 }
 
 // mergedTables describes the tables of a topic until the next DDL statement.
 type mergedTables struct {
 	*selection
-	indexes    map[connector.TableName]string // for their message keys
-	statements int64                          // see state.DriftLog.Statements
+	indexes    map[tablename.Ref]string // for their message keys
+	statements int64                    // see state.DriftLog.Statements
 }
 
 // deletedKeys has the keys that were deleted from a table.
@@ -60,7 +58,7 @@ func (v *Verifier) PublishMovedRows(ctx context.Context, search *MovedRows) erro
 	}
 	byTopic := map[string][]Parents{}
 	for _, keys := range search.Deleted {
-		topic := s.topicOf(ctx, connector.TableName{Schema: keys.Key.Child.Schema, Table: keys.Key.Child.Table, Caseless: s.listing.caseless})
+		topic := s.topicOf(ctx, keys.Key.Child.WithCaseless(s.listing.caseless))
 		byTopic[topic] = append(byTopic[topic], keys)
 	}
 	for topic, all := range byTopic {
@@ -91,9 +89,9 @@ func (v *Verifier) PublishMovedRows(ctx context.Context, search *MovedRows) erro
 	return nil
 }
 
-func everyTable(connector.TableName) bool { return true }
+func everyTable(tablename.Ref) bool { return true }
 
-func (m *mergedTables) describe(ctx context.Context, s *environment, topic string, names []connector.TableName) (err error) {
+func (m *mergedTables) describe(ctx context.Context, s *environment, topic string, names []tablename.Ref) (err error) {
 	s.opts.Progress(Progress{Unit: "tables"})
 	m.selection, err = s.withRenames(ctx, func() (*selection, error) {
 		described, err := s.source.DescribeAll(ctx, names)
@@ -106,7 +104,7 @@ func (m *mergedTables) describe(ctx context.Context, s *environment, topic strin
 	if err != nil {
 		return err
 	}
-	keys := map[connector.TableName][]string{}
+	keys := map[tablename.Ref][]string{}
 	for _, t := range m.tables {
 		keys[t.name] = t.keyColumnNames()
 	}
@@ -123,7 +121,7 @@ func (t *table) keyColumnNames() (names []string) {
 
 func (m *mergedTables) decode(keys Parents) (*deletedKeys, error) {
 	i := slices.IndexFunc(m.tables, func(t *table) bool {
-		return foreignkey.NewTable(t.name.Schema, t.name.Table, t.name.Caseless) == keys.Key.Child
+		return t.name.Folded() == keys.Key.Child
 	})
 	if i < 0 || !slices.Equal(m.tables[i].keyColumnNames(), keys.Key.Columns) {
 		return nil, NotIndexed("the table was dropped, or its key was altered")
@@ -146,7 +144,7 @@ func (m *mergedTables) decode(keys Parents) (*deletedKeys, error) {
 			return nil, err
 		}
 		if len(k.columns) == 1 {
-			term = strings.TrimPrefix(term, snapshot.Quote(k.columns[0].Name)+"=")
+			term = strings.TrimPrefix(term, tablename.Quote(k.columns[0].Name)+"=")
 		}
 		d.terms = append(d.terms, term)
 	}
@@ -202,7 +200,7 @@ func (m *mergedTables) publishFrom(ctx context.Context, t *table, deleted []*del
 // anyOf prefers IN, because the server's time for OR grows faster than the number of terms.
 func anyOf(columns, terms []string) string {
 	if len(columns) == 1 {
-		return snapshot.Quote(columns[0]) + " IN (" + strings.Join(terms, ",") + ")"
+		return tablename.Quote(columns[0]) + " IN (" + strings.Join(terms, ",") + ")"
 	}
 	return strings.Join(terms, " OR ")
 }

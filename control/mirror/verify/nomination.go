@@ -5,15 +5,15 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
 // Nomination names the keys of a table that cascades may have changed.
 type Nomination struct {
-	Table    connector.TableName
+	Table    tablename.Ref
 	Messages []StoredMessage   // the last one of each key
 	Read     []sink.ScanCursor // the end of the messages among which they are the last
 	Where    string            // a trusted SQL condition for the rows with new parent values, or ""

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Observer reads the metadata of a sink's tables and topics, and never a row or a message.
@@ -36,7 +36,7 @@ func (o Observer) InspectTopics(ctx context.Context, topics []string) (map[strin
 
 // TopicSettings returns a text that changes with the settings of a table's topic that can
 // prevent a repair. It is "" if the topic does not exist.
-func (o Observer) TopicSettings(ctx context.Context, table connector.TableName) (string, error) {
+func (o Observer) TopicSettings(ctx context.Context, table tablename.Ref) (string, error) {
 	if err := o.env.loadFormat(ctx); err != nil {
 		return "", err
 	}

@@ -215,7 +215,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	case value == nil, key.Avro == unknownSchema && value.Kind == message.Upsert:
 		value, e.flags = new(message.Value), e.flags|flagUnreadable
 	case value.Kind == message.Truncate && !c.env.sink.Mirror: // a consumer that keeps the last message of each key misses it
-		if t := c.index.byName[c.index.fold(string(value.Schema), string(value.Table))]; t != nil {
+		if t := c.index.named(string(value.Schema), string(value.Table)); t != nil {
 			t.truncations[when] = &entry{sequence: e.sequence, time: e.time}
 		}
 	}
@@ -238,7 +238,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	switch unmatched := e.table == otherTable && e.is(flagOwn); {
 	case unmatched && c.env.sink.Mirror && c.index.lacksOrigin(key):
 		// It is from before unique_keys, so no newer message replaces it, and compaction would keep it for good.
-		if t := c.index.byName[c.index.fold(string(value.Schema), string(value.Table))]; t != nil {
+		if t := c.index.named(string(value.Schema), string(value.Table)); t != nil {
 			e.table = t.id
 		}
 	case unmatched && c.topic.partial:

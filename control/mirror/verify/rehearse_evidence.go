@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Rehearsal says what the consumers of one table would see after a switch.
@@ -23,7 +23,7 @@ type Rehearsal struct {
 	Status      string `json:"status"`
 	Reason      string `json:"reason,omitempty"` // why it is NotVerified
 
-	Name connector.TableName `json:"-"`
+	Name tablename.Ref `json:"-"`
 
 	Compared       int64      `json:"compared"`
 	WithoutMessage int64      `json:"without_message"` // 0 with a limit

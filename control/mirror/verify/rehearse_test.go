@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/codec/codectest"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -45,7 +45,7 @@ func newOldTool(t *testing.T, settings string) *oldTool {
 }
 
 // Scan returns the error of visit, as the real source does.
-func (w *oldTool) Scan(_ context.Context, name connector.TableName, _ string, _ int, visit func(*event.Event) error) error {
+func (w *oldTool) Scan(_ context.Context, name tablename.Ref, _ string, _ int, visit func(*event.Event) error) error {
 	for _, rows := range w.rows[name.Table] {
 		if err := visit(rows); err != nil {
 			return err

@@ -3,10 +3,10 @@ package verify
 import (
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Result is the outcome for one table. The counts from Equal to Unknown are keys.
@@ -17,7 +17,7 @@ type Result struct {
 	Topic       string `json:"topic,omitempty"`
 	Err         error  `json:"-"` // why the table was not compared
 
-	Name connector.TableName `json:"-"`
+	Name tablename.Ref `json:"-"`
 
 	Rows     int64     `json:"rows"` // that pass the sink's filters
 	Equal    int64     `json:"equal"`

@@ -7,14 +7,14 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // twinOf returns a table's definition under another name.
-func twinOf(t *event.Table, name connector.TableName) (*event.Table, error) {
+func twinOf(t *event.Table, name tablename.Ref) (*event.Table, error) {
 	twin := *t
 	twin.Schema = name.Schema
 	twin.Name = name.Table
@@ -23,12 +23,12 @@ func twinOf(t *event.Table, name connector.TableName) (*event.Table, error) {
 }
 
 // canShareKeys reports whether the sink's keys fail to tell a table from another one.
-func (s *shaper) canShareKeys(ctx context.Context, t *table, other connector.TableName) bool {
+func (s *shaper) canShareKeys(ctx context.Context, t *table, other tablename.Ref) bool {
 	return t.definition != nil && KeysIgnoreName(ctx, s.format.shaped, t.definition, other)
 }
 
 // KeysIgnoreName reports whether a table may have the same keys under another name.
-func KeysIgnoreName(ctx context.Context, p *encode.Previewer, t *event.Table, other connector.TableName) bool {
+func KeysIgnoreName(ctx context.Context, p *encode.Previewer, t *event.Table, other tablename.Ref) bool {
 	twin, err := twinOf(t, other)
 	if err != nil {
 		return true
@@ -51,7 +51,7 @@ type topicShape struct {
 
 // standsApart reports that no other table of a topic can have the keys or messages of t, so that
 // its comparison need not look at them. Tenants share the answer; otherwise each would look at all.
-func (s *catalog) standsApart(ctx context.Context, t *table, routed []connector.TableName) bool {
+func (s *catalog) standsApart(ctx context.Context, t *table, routed []tablename.Ref) bool {
 	if t.definition == nil {
 		return false
 	}
@@ -65,7 +65,7 @@ func (s *catalog) standsApart(ctx context.Context, t *table, routed []connector.
 }
 
 // tellsTwinsApart reports whether t would have other keys and messages under each of some names.
-func (s *shaper) tellsTwinsApart(ctx context.Context, t *table, names []connector.TableName) bool {
+func (s *shaper) tellsTwinsApart(ctx context.Context, t *table, names []tablename.Ref) bool {
 	keys, origins := map[string]bool{}, map[string]bool{}
 	for _, name := range names {
 		twin, err := twinOf(t.definition, name)

@@ -9,13 +9,14 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // selection is the tables of one comparison, with all that lasts until its repairs are confirmed.
 type selection struct {
 	env       *environment
-	selected  func(connector.TableName) bool
-	described map[connector.TableName]connector.DescribedTable // only for small and merged tables
+	selected  func(tablename.Ref) bool
+	described map[tablename.Ref]connector.DescribedTable // only for small and merged tables
 	tables    []*table
 	topics    []*topic
 	nominees  *nominees // nil means all keys
@@ -25,7 +26,7 @@ type selection struct {
 }
 
 // prepare describes the selected tables, and groups them by topic.
-func (s *environment) prepare(ctx context.Context, selected func(connector.TableName) bool) (*selection, error) {
+func (s *environment) prepare(ctx context.Context, selected func(tablename.Ref) bool) (*selection, error) {
 	return s.withRenames(ctx, func() (*selection, error) { return s.describeTables(ctx, selected) })
 }
 
@@ -61,7 +62,7 @@ func (s *selection) mayLackRenames() bool {
 }
 
 // describeTables is prepare with the lineage that is known so far.
-func (s *environment) describeTables(ctx context.Context, selected func(connector.TableName) bool) (*selection, error) {
+func (s *environment) describeTables(ctx context.Context, selected func(tablename.Ref) bool) (*selection, error) {
 	topics, routed, err := s.route(ctx, selected)
 	if err != nil {
 		return nil, err
@@ -73,11 +74,11 @@ func (s *environment) describeTables(ctx context.Context, selected func(connecto
 	return described, context.Cause(ctx)
 }
 
-func (s *selection) addTopic(ctx context.Context, name string, routed []connector.TableName) {
+func (s *selection) addTopic(ctx context.Context, name string, routed []tablename.Ref) {
 	topic, flat := &topic{name: name}, s.env.format.Envelope == message.Flat
 	var tables []*table
 	origins := map[string]bool{}
-	rivals := map[connector.TableName]bool{} // their rows can have the keys of selected ones
+	rivals := map[tablename.Ref]bool{} // their rows can have the keys of selected ones
 	for _, selected := range []bool{true, false} {
 		if !selected && (len(tables) == len(routed) || s.env.standsApart(ctx, tables[0], routed)) {
 			break
@@ -90,7 +91,7 @@ func (s *selection) addTopic(ctx context.Context, name string, routed []connecto
 			if matters := selected || rivals[n] || flat; !matters { // flat messages do not name their table
 				continue
 			}
-			t := &table{name: n, result: Result{Name: n, Destination: s.env.destination.Name, Sink: s.env.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
+			t := &table{name: n, result: Result{Name: n, Destination: s.env.destination.Name, Sink: s.env.sink.Name, Table: n.String(), Topic: name}}
 			t.former, t.result.Dropped = s.env.dropped[n]
 			t.definition = s.described[n].Table
 			t.result.Err = s.env.describe(ctx, t)
@@ -129,8 +130,8 @@ func (s *selection) addTopic(ctx context.Context, name string, routed []connecto
 }
 
 // omitted reports whether a table is selected, but was not compared.
-func (s *selection) omitted(of drift.SinkTable) (connector.TableName, bool) {
-	name := TableName(drift.ListedTable{SinkTable: of, Caseless: s.env.listing.caseless})
+func (s *selection) omitted(of drift.SinkTable) (tablename.Ref, bool) {
+	name := of.TableName().WithCaseless(s.env.listing.caseless)
 	return name, s.selected(name) && !slices.ContainsFunc(s.tables, func(t *table) bool { return t.name == name })
 }
 

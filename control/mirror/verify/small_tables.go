@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -41,16 +41,16 @@ type smallTopic struct {
 }
 
 // proveSmall returns the results of the topics that batches prove equal, in the order of the listing.
-func (s *environment) proveSmall(ctx context.Context, selected func(connector.TableName) bool) (proven []*Result, _ error) {
+func (s *environment) proveSmall(ctx context.Context, selected func(tablename.Ref) bool) (proven []*Result, _ error) {
 	topics, routed, err := s.route(ctx, selected)
 	if err != nil {
 		return nil, err
 	}
-	batches := make([][]connector.TableName, 1)
+	batches := make([][]tablename.Ref, 1)
 	for _, topic := range topics {
 		tables, last := routed[topic], &batches[len(batches)-1]
 		switch {
-		case len(tables) > BatchTables || slices.ContainsFunc(tables, func(n connector.TableName) bool { return !selected(n) }):
+		case len(tables) > BatchTables || slices.ContainsFunc(tables, func(n tablename.Ref) bool { return !selected(n) }):
 		case len(*last)+len(tables) > BatchTables:
 			batches = append(batches, tables)
 		default:
@@ -75,13 +75,13 @@ func (s *environment) proveSmall(ctx context.Context, selected func(connector.Ta
 }
 
 // describeSmall is describeTables for the topics whose tables need no statements of their own.
-func (s *environment) describeSmall(ctx context.Context, names []connector.TableName) (*selection, error) {
+func (s *environment) describeSmall(ctx context.Context, names []tablename.Ref) (*selection, error) {
 	described, err := s.source.DescribeAll(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	lacks := func(n connector.TableName) bool { return described[n].Table == nil }
-	small := &selection{env: s, described: described, selected: func(n connector.TableName) bool { return !lacks(n) }}
+	lacks := func(n tablename.Ref) bool { return described[n].Table == nil }
+	small := &selection{env: s, described: described, selected: func(n tablename.Ref) bool { return !lacks(n) }}
 	topics, routed, err := s.route(ctx, small.selected)
 	for _, name := range topics {
 		if !slices.ContainsFunc(routed[name], lacks) {
@@ -196,7 +196,7 @@ func (b *smallTopics) readMessages(ctx context.Context, when phase) error {
 
 // readTables keeps only rows whose table has the same definition before and after their read (I6).
 func (b *smallTopics) readTables(ctx context.Context) error {
-	var read []connector.TableName
+	var read []tablename.Ref
 	err := b.keep(ctx, func(m *smallTopic) error {
 		for _, t := range m.topic.tables {
 			if err := m.readTable(ctx, t); err != nil {

@@ -6,27 +6,28 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // source is all that a comparison asks of the database. The methods are those of package connector.
 type source interface {
 	state.Access
-	Tables(ctx context.Context, most int) ([]connector.TableName, error)
-	Table(context.Context, connector.TableName) (*event.Table, error)
-	DescribeAll(context.Context, []connector.TableName) (map[connector.TableName]connector.DescribedTable, error)
-	AssumeEmpty(name connector.TableName, definition string)
+	Tables(ctx context.Context, most int) ([]tablename.Ref, error)
+	Table(context.Context, tablename.Ref) (*event.Table, error)
+	DescribeAll(context.Context, []tablename.Ref) (map[tablename.Ref]connector.DescribedTable, error)
+	AssumeEmpty(name tablename.Ref, definition string)
 	TraceLineage(context.Context, event.Position) error
-	Collations(context.Context, connector.TableName) (map[string]string, error)
+	Collations(context.Context, tablename.Ref) (map[string]string, error)
 	SortKeys(ctx context.Context, collation string, texts []string) ([]string, error)
 
 	WaitVisible(context.Context) error
-	EstimateRows(context.Context, connector.TableName) (int64, error)
-	Scan(ctx context.Context, name connector.TableName, where string, maxRows int, visit func(*event.Event) error) error
-	ScanKeys(ctx context.Context, name connector.TableName, where string, visit func(*event.Event) error) error
-	Select(ctx context.Context, name connector.TableName, where string, visit func(*event.Event) error) error
-	Indexes(context.Context, map[connector.TableName][]string) (map[connector.TableName]string, error)
-	Find(ctx context.Context, name connector.TableName, index, where string, visit func(*event.Event) error) error
-	Lookup(ctx context.Context, name connector.TableName, table *event.Table, images [][]byte, visit func(*event.Event) error) error
+	EstimateRows(context.Context, tablename.Ref) (int64, error)
+	Scan(ctx context.Context, name tablename.Ref, where string, maxRows int, visit func(*event.Event) error) error
+	ScanKeys(ctx context.Context, name tablename.Ref, where string, visit func(*event.Event) error) error
+	Select(ctx context.Context, name tablename.Ref, where string, visit func(*event.Event) error) error
+	Indexes(context.Context, map[tablename.Ref][]string) (map[tablename.Ref]string, error)
+	Find(ctx context.Context, name tablename.Ref, index, where string, visit func(*event.Event) error) error
+	Lookup(ctx context.Context, name tablename.Ref, table *event.Table, images [][]byte, visit func(*event.Event) error) error
 
 	// End takes the UUID of the server whose changes the sink publishes.
 	End(ctx context.Context, streamed string) (event.Position, error)
@@ -42,11 +43,11 @@ type database struct {
 	*connector.TableReader
 }
 
-func (d database) EstimateRows(ctx context.Context, name connector.TableName) (int64, error) {
+func (d database) EstimateRows(ctx context.Context, name tablename.Ref) (int64, error) {
 	return d.TableReader.EstimateRows(ctx, name)
 }
 
-func (d database) Tables(ctx context.Context, most int) ([]connector.TableName, error) {
+func (d database) Tables(ctx context.Context, most int) ([]tablename.Ref, error) {
 	return d.TableReader.Tables(ctx, most)
 }
 

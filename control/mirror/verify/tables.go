@@ -6,19 +6,19 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // table is a table to verify.
 type table struct {
 	id         int32 // index in selection.tables
-	name       connector.TableName
+	name       tablename.Ref
 	definition *event.Table
 	former     string // the definition under which it was dropped, if any
 	layout     encode.Layout
@@ -54,9 +54,9 @@ type topic struct {
 }
 
 // matches applies validated patterns.
-func matches(patterns []string, name connector.TableName) bool {
+func matches(patterns []string, name tablename.Ref) bool {
 	f, err := tablefilter.New(patterns)
-	return err == nil && f.For(name.Caseless).Match(name.Schema, name.Table)
+	return err == nil && f.MatchRef(name)
 }
 
 // describe loads a table's layout, and its definition unless it has one. It rejects tables
@@ -140,15 +140,15 @@ func (s *shaper) revealedFields(t *table) []string {
 // tableIndex finds the table of a message.
 type tableIndex struct {
 	caseless  bool
-	byName    map[[2]string]*table
+	byName    map[tablename.Name]*table
 	byOrigin  map[string]*table // by the value of a route's key field, or ""
 	keyFields []string
 }
 
 func newTableIndex(tables []*table) *tableIndex {
-	x := &tableIndex{caseless: tables[0].name.Caseless, byName: map[[2]string]*table{}, byOrigin: map[string]*table{}}
+	x := &tableIndex{caseless: tables[0].name.Caseless, byName: map[tablename.Name]*table{}, byOrigin: map[string]*table{}}
 	for _, t := range tables {
-		x.byName[x.fold(t.name.Schema, t.name.Table)], x.byOrigin[t.layout.KeyValue] = t, t
+		x.byName[t.name.Fold(x.caseless)], x.byOrigin[t.layout.KeyValue] = t, t
 		if field := t.layout.KeyField; field != "" && !slices.Contains(x.keyFields, field) {
 			x.keyFields = append(x.keyFields, field)
 		}
@@ -156,14 +156,12 @@ func newTableIndex(tables []*table) *tableIndex {
 	return x
 }
 
-func (x *tableIndex) fold(schema, table string) [2]string {
-	if x.caseless {
-		return [2]string{strings.ToLower(schema), strings.ToLower(table)}
-	}
-	return [2]string{schema, table}
+// named returns the table with a name, or nil.
+func (x *tableIndex) named(schema, table string) *table {
+	return x.byName[tablename.Name{Schema: schema, Table: table}.Fold(x.caseless)]
 }
 
-func (x *tableIndex) has(schema, table string) bool { return x.byName[x.fold(schema, table)] != nil }
+func (x *tableIndex) has(schema, table string) bool { return x.named(schema, table) != nil }
 
 // Table IDs of messages that do not belong to one compared table.
 const (
@@ -190,7 +188,7 @@ func (x *tableIndex) find(key *message.Key, value *message.Value) int32 {
 	t := x.byOrigin[string(origin)]
 	if len(value.Table) > 0 {
 		if t == nil || t.name.Table != string(value.Table) || t.name.Schema != string(value.Schema) {
-			t = x.byName[x.fold(string(value.Schema), string(value.Table))]
+			t = x.named(string(value.Schema), string(value.Table))
 		}
 	} else if t != nil && len(x.byOrigin) < len(x.byName) {
 		return anyTable

@@ -3,8 +3,8 @@ package verify
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // MirrorCommands is sink.Broker.MirrorCommands. It fails if the broker is silent for too long.
@@ -15,7 +15,7 @@ func (v *Verifier) MirrorCommands(ctx context.Context, topics []string) (map[str
 }
 
 // TablesWithKeys returns the selected tables that can be read, and whose messages have the keys of rows.
-func (v *Verifier) TablesWithKeys(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, _ error) {
+func (v *Verifier) TablesWithKeys(ctx context.Context, selected func(tablename.Ref) bool) (names []tablename.Ref, _ error) {
 	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return nil, err

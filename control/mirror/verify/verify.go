@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Buffer sizes of the sorters, which hold all data that grows with a table.
@@ -128,13 +129,13 @@ func (v *Verifier) Compare(ctx context.Context, report func(*Result)) error {
 	if err != nil {
 		v.env.log.Debug("cannot compare tables in batches; comparing each", "error", err)
 	}
-	isProven := map[connector.TableName]bool{}
+	isProven := map[tablename.Ref]bool{}
 	byTopic := map[string][]*Result{}
 	for _, r := range proven {
 		isProven[r.Name] = true
 		byTopic[r.Topic] = append(byTopic[r.Topic], r)
 	}
-	s, err := v.begin(ctx, func(n connector.TableName) bool { return selected(n) && !isProven[n] }, report)
+	s, err := v.begin(ctx, func(n tablename.Ref) bool { return selected(n) && !isProven[n] }, report)
 	if err != nil {
 		return err
 	}
@@ -155,25 +156,25 @@ func (v *Verifier) Compare(ctx context.Context, report func(*Result)) error {
 
 // ProveSmall returns the results of those selected tables that are small and equal, at little more
 // than one SELECT each. The others need a comparison. Its results also hold after an error.
-func (v *Verifier) ProveSmall(ctx context.Context, selected func(connector.TableName) bool) ([]*Result, error) {
+func (v *Verifier) ProveSmall(ctx context.Context, selected func(tablename.Ref) bool) ([]*Result, error) {
 	return v.env.proveSmall(ctx, selected)
 }
 
 // CompareTables compares some tables, one topic at a time, and reports each as soon as it is done.
-func (v *Verifier) CompareTables(ctx context.Context, selected func(connector.TableName) bool, report func(*Result)) error {
+func (v *Verifier) CompareTables(ctx context.Context, selected func(tablename.Ref) bool, report func(*Result)) error {
 	return v.compare(ctx, selected, nil, report)
 }
 
 // CompareKeys is like Compare, but reads only the nominated keys and the end of the topic.
 func (v *Verifier) CompareKeys(ctx context.Context, n *Nomination, report func(*Result)) error {
-	selected := func(name connector.TableName) bool {
-		return name.Schema == n.Table.Schema && name.Table == n.Table.Table
+	selected := func(name tablename.Ref) bool {
+		return name.Name == n.Table.Name
 	}
 	keys := &nominees{Nomination: n, keys: map[keyDigest]bool{}, images: map[*table]map[keyDigest][]byte{}, messages: map[keyDigest]int{}}
 	return v.compare(ctx, selected, keys, report)
 }
 
-func (v *Verifier) compare(ctx context.Context, selected func(connector.TableName) bool, keys *nominees, report func(*Result)) error {
+func (v *Verifier) compare(ctx context.Context, selected func(tablename.Ref) bool, keys *nominees, report func(*Result)) error {
 	s, err := v.begin(ctx, selected, report)
 	if err != nil {
 		return err
@@ -183,7 +184,7 @@ func (v *Verifier) compare(ctx context.Context, selected func(connector.TableNam
 }
 
 // begin replaces the current selection, and reports its tables that cannot be compared.
-func (v *Verifier) begin(ctx context.Context, selected func(connector.TableName) bool, report func(*Result)) (*selection, error) {
+func (v *Verifier) begin(ctx context.Context, selected func(tablename.Ref) bool, report func(*Result)) (*selection, error) {
 	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return nil, err
@@ -200,7 +201,7 @@ func (v *Verifier) begin(ctx context.Context, selected func(connector.TableName)
 }
 
 // Comparable returns the selected tables that exist and can be compared. It reads no rows.
-func (v *Verifier) Comparable(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, err error) {
+func (v *Verifier) Comparable(ctx context.Context, selected func(tablename.Ref) bool) (names []tablename.Ref, err error) {
 	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return nil, err
@@ -231,7 +232,7 @@ func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
 // PublishNewColumns publishes all rows of the selected tables that have certainly gained a column in
 // every message, which saves a comparison. It reports those tables with only Result.Repaired, proves
 // nothing and removes nothing.
-func (v *Verifier) PublishNewColumns(ctx context.Context, selected func(connector.TableName) bool, send Send, report func(*Result)) error {
+func (v *Verifier) PublishNewColumns(ctx context.Context, selected func(tablename.Ref) bool, send Send, report func(*Result)) error {
 	s, err := v.env.prepare(ctx, selected)
 	if err != nil {
 		return err

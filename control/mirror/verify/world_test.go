@@ -16,12 +16,12 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
@@ -327,9 +327,9 @@ func (*world) WaitVisible(context.Context) error { return nil }
 
 func (*world) End(context.Context, string) (event.Position, error) { return positionAfter(0), nil }
 
-func (*world) EstimateRows(context.Context, connector.TableName) (int64, error) { return 0, nil }
+func (*world) EstimateRows(context.Context, tablename.Ref) (int64, error) { return 0, nil }
 
-func (w *world) Scan(_ context.Context, name connector.TableName, _ string, _ int, visit func(*event.Event) error) error {
+func (w *world) Scan(_ context.Context, name tablename.Ref, _ string, _ int, visit func(*event.Event) error) error {
 	w.scans++
 	for _, rows := range w.visibleRows(name.Table) {
 		w.must(visit(rows))
@@ -343,7 +343,7 @@ const equatedIDs = 1_000_000
 // idOf returns the first column of an image.
 func idOf(image []byte) int { return int(binary.LittleEndian.Uint32(image[1:])) % equatedIDs }
 
-func (w *world) Lookup(_ context.Context, name connector.TableName, _ *event.Table, images [][]byte, visit func(*event.Event) error) error {
+func (w *world) Lookup(_ context.Context, name tablename.Ref, _ *event.Table, images [][]byte, visit func(*event.Event) error) error {
 	for _, rows := range w.visibleRows(name.Table) {
 		if w.lookupError == nil && slices.ContainsFunc(images, func(image []byte) bool { return idOf(image) == idOf(rows.Raw) }) {
 			w.must(visit(rows))
@@ -365,7 +365,7 @@ func (w *world) newComparison(o Options) *comparison {
 	v.format.partitions[worldTopic] = worldPartitions
 	s := &selection{env: v, plan: newPlan(&v.opts)}
 	for i, name := range w.names {
-		t := &table{id: int32(i), name: connector.TableName{Schema: "shop", Table: name}, definition: w.definition(name, len(columnHistory)-1)}
+		t := &table{id: int32(i), name: tablename.Ref{Schema: "shop", Table: name}, definition: w.definition(name, len(columnHistory)-1)}
 		w.must(v.applyRules(w.t.Context(), t))
 		s.tables = append(s.tables, t)
 	}

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Backlog counts the row changes between a subscription's position and the end of the
 // binlog, by table. After an error, the counts are a lower bound. It saves nothing.
-func (x *Executor) Backlog(ctx context.Context, s *state.Subscription) (map[connector.TableName]int64, error) {
+func (x *Executor) Backlog(ctx context.Context, s *state.Subscription) (map[tablename.Ref]int64, error) {
 	k := x.SourceState
 	k.Snapshots, k.History = nil, state.NewHistory(readOnly{x.Store}, x.Config.Name)
 	source, err := x.newScanner(k)
@@ -31,11 +31,11 @@ func (x *Executor) Backlog(ctx context.Context, s *state.Subscription) (map[conn
 	if err != nil || from.Reached(&end) {
 		return nil, err
 	}
-	rows := map[connector.TableName]int64{}
+	rows := map[tablename.Ref]int64{}
 	err = readUpTo(ctx, source, event.Cursor{Position: from}, end, func(events []*event.Event) error {
 		for _, e := range events {
 			if last := e.Ordinal + int64(e.Rows) - 1; e.Kind == event.Rows && e.Table != nil && last > acknowledged {
-				rows[connector.TableName{Schema: e.Table.Schema, Table: e.Table.Name, Caseless: e.Table.Caseless}] += min(int64(e.Rows), last-acknowledged)
+				rows[e.Table.Ref()] += min(int64(e.Rows), last-acknowledged)
 			}
 		}
 		return nil

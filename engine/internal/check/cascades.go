@@ -20,6 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -34,8 +35,8 @@ const (
 type cascadePlan struct {
 	sink    *config.Sink
 	graph   *foreignkey.Graph
-	layouts map[foreignkey.Table]*encode.Layout // of the children that can be compared
-	bytes   int64                               // of their indexes
+	layouts map[tablename.Name]*encode.Layout // of the children that can be compared
+	bytes   int64                             // of their indexes
 
 	unestimated int // children of unknown size
 }
@@ -45,7 +46,7 @@ func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encod
 	if s.AutoRepair == nil || s.File != nil || len(tables) == 0 {
 		return
 	}
-	p := &cascadePlan{sink: s, layouts: map[foreignkey.Table]*encode.Layout{}}
+	p := &cascadePlan{sink: s, layouts: map[tablename.Name]*encode.Layout{}}
 	if err := p.load(ctx, previewer, source, tables); err != nil {
 		c.warnOf("cannot estimate the cost of repairing cascades", err)
 		return
@@ -77,20 +78,20 @@ func (p *cascadePlan) load(ctx context.Context, previewer *encode.Previewer, sou
 	if p.graph, err = source.UnloggedCascades(ctx); err != nil {
 		return err
 	}
-	var children []connector.TableName
+	var children []tablename.Ref
 	published := factory.MatchTables(p.sink.Tables)
 	for _, t := range tables {
-		if published(t.TableName) && len(p.graph.ByChild[foreignkey.NewTable(t.Schema, t.Table, t.Caseless)]) > 0 {
-			children = append(children, t.TableName)
+		if published(t.Ref) && len(p.graph.ByChild[t.Ref.Folded()]) > 0 {
+			children = append(children, t.Ref)
 		}
 	}
-	var indexed []connector.TableName
-	err = source.Sample(ctx, children, 0, func(t connector.TableName, e *event.Event, err error) error {
+	var indexed []tablename.Ref
+	err = source.Sample(ctx, children, 0, func(t tablename.Ref, e *event.Event, err error) error {
 		if err != nil {
 			return nil // other checks report unreadable tables and invalid rules
 		}
 		if layout, err := previewer.Layout(ctx, e.Table); err == nil && len(layout.Key) > 0 && len(layout.Skipped) == 0 {
-			p.layouts[foreignkey.NewTable(t.Schema, t.Table, t.Caseless)] = &layout
+			p.layouts[t.Folded()] = &layout
 			indexed = append(indexed, t)
 		}
 		return nil
@@ -102,13 +103,13 @@ func (p *cascadePlan) load(ctx context.Context, previewer *encode.Previewer, sou
 }
 
 // estimateBytes samples the largest tables, and assumes their average message for the others.
-func (p *cascadePlan) estimateBytes(ctx context.Context, previewer *encode.Previewer, source *connector.Connector, tables []connector.TableName) error {
+func (p *cascadePlan) estimateBytes(ctx context.Context, previewer *encode.Previewer, source *connector.Connector, tables []tablename.Ref) error {
 	rows := source.EstimateRows(ctx, tables)
 	p.unestimated = len(tables) - len(rows)
-	slices.SortStableFunc(tables, func(a, b connector.TableName) int { return cmp.Compare(rows[b], rows[a]) })
-	sampled := map[connector.TableName]int{}
+	slices.SortStableFunc(tables, func(a, b tablename.Ref) int { return cmp.Compare(rows[b], rows[a]) })
+	sampled := map[tablename.Ref]int{}
 	sum := 0
-	err := source.Sample(ctx, tables[:min(len(tables), indexSampleTables)], indexSampleRows, func(t connector.TableName, e *event.Event, err error) error {
+	err := source.Sample(ctx, tables[:min(len(tables), indexSampleTables)], indexSampleRows, func(t tablename.Ref, e *event.Event, err error) error {
 		if err == nil {
 			sampled[t] = compressedRowBytes(ctx, previewer, e)
 			sum += sampled[t]
@@ -117,7 +118,7 @@ func (p *cascadePlan) estimateBytes(ctx context.Context, previewer *encode.Previ
 	})
 	average := sum / max(len(sampled), 1)
 	for _, t := range tables {
-		links := len(p.graph.ByChild[foreignkey.NewTable(t.Schema, t.Table, t.Caseless)])
+		links := len(p.graph.ByChild[t.Folded()])
 		p.bytes += rows[t] * int64(cmp.Or(sampled[t], average)+indexRowBytes+indexLinkBytes*links)
 	}
 	return err

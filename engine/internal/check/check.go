@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -95,7 +96,7 @@ type checker struct {
 	findings   []Finding
 	isLasting  map[int]bool // by index in findings; nil except in a reload
 	topicUsers map[topicUse]string
-	hiddenKeys map[connector.TableName]bool // of the current sink
+	hiddenKeys map[tablename.Ref]bool // of the current sink
 
 	kafkaTopics map[kafkaName]sinkTopic // of the sinks so far; see topicCollisions
 

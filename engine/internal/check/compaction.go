@@ -47,7 +47,7 @@ func (c *checker) declareTopics(destination string, s *config.Sink, out sink.Sin
 	for _, t := range c.listedRoutes() {
 		keep(s.DeadLetter, t, "dead letters")
 		if len(t.Key) == 0 {
-			keep(t.Topic, t, "rows of table "+t.Schema+"."+t.Name+", which have no unique message key")
+			keep(t.Topic, t, "rows of table "+t.TableName().String()+", which have no unique message key")
 			keyless[path.Base(t.Topic)] = s.Key == "primary_key" && s.Oversize != "split"
 		} else if s.Oversize == "split" {
 			keep(t.Topic, t, "parts of large messages (oversize: split)")

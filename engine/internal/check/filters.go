@@ -71,7 +71,7 @@ func narrowsTables(d *config.Destination, s *config.Sink, tables []connector.Cap
 	written := tablefilter.AsWritten(s.Tables)
 	differs := len(written) > 0 && !slices.Equal(written, d.Tables)
 	grows := len(d.Tables) == 0 || strings.ContainsAny(strings.Join(d.Tables, ""), "*?!")
-	omits := slices.ContainsFunc(tables, func(t connector.CapturedTable) bool { return !takes(t.TableName) })
+	omits := slices.ContainsFunc(tables, func(t connector.CapturedTable) bool { return !takes(t.Ref) })
 	mayOmit := differs && grows
 	return omits || mayOmit
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
@@ -38,19 +39,19 @@ func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewe
 		}
 		return
 	}
-	columnsOf := func(t connector.TableName) []string { return unlogged[event.Name{Schema: t.Schema, Name: t.Table}] }
+	columnsOf := func(t tablename.Ref) []string { return unlogged[t.Name] }
 	published := factory.MatchTables(s.Tables)
-	var affected []connector.TableName
+	var affected []tablename.Ref
 	for _, t := range tables {
-		if published(t.TableName) && len(columnsOf(t.TableName)) > 0 {
-			affected = append(affected, t.TableName)
+		if published(t.Ref) && len(columnsOf(t.Ref)) > 0 {
+			affected = append(affected, t.Ref)
 		}
 	}
 	if len(affected) == 0 {
 		return
 	}
 	var names []string
-	c.eachDefinition(ctx, source, affected, func(t connector.TableName, e *event.Event, err error) {
+	c.eachDefinition(ctx, source, affected, func(t tablename.Ref, e *event.Event, err error) {
 		if err != nil {
 			return // capturedColumns has reported it
 		}
@@ -60,7 +61,7 @@ func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewe
 		}
 		for _, column := range columnsOf(t) {
 			if layout.Published(column) != nil {
-				names = append(names, t.Schema+"."+t.Table+"."+column)
+				names = append(names, t.String()+"."+column)
 			}
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -58,12 +59,12 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, p *factor
 	}
 	published, moved := factory.MatchTables(recipe.Tables), map[string][]string{}
 	filter := factory.MatchTables(strings.FieldsFunc(recipe.Filter, func(r rune) bool { return r == ',' }))
-	both := []ruleScope{{matches: func(t connector.TableName) bool { return published(t) && filter(t) }}}
-	var unfilled []connector.TableName
-	err = source.Sample(ctx, selectTables(in.tables, s.Tables, both), 0, func(t connector.TableName, e *event.Event, err error) error {
+	both := []ruleScope{{matches: func(t tablename.Ref) bool { return published(t) && filter(t) }}}
+	var unfilled []tablename.Ref
+	err = source.Sample(ctx, selectTables(in.tables, s.Tables, both), 0, func(t tablename.Ref, e *event.Event, err error) error {
 		if err == nil { // the check of the rules reports errors
 			if what := keyChange(ctx, before, after, e.Table); what != "" {
-				moved[what] = append(moved[what], t.Schema+"."+t.Table)
+				moved[what] = append(moved[what], t.String())
 				if what == movesTopic && !in.fillable[t] {
 					unfilled = append(unfilled, t)
 				}
@@ -141,7 +142,7 @@ func (c *checker) isoKeys(ctx context.Context, formats timeformat.Set, previewer
 	}
 	for _, column := range layout.Value.Columns {
 		if column.InKey && formats.Loses(&column) {
-			c.warn(fmt.Sprintf("table %s.%s: key column %s gets ISO 8601 text, because debezium.time_formats would lose part of it", t.Schema, t.Name, column.Name),
+			c.warn(fmt.Sprintf("table %s: key column %s gets ISO 8601 text, because debezium.time_formats would lose part of it", t.FullName(), column.Name),
 				timeformat.KeyFix)
 		}
 	}

@@ -8,15 +8,16 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // load reports what a destination will ask of its source.
 func (c *checker) load(ctx context.Context, d *config.Destination, source *connector.Connector, tables []connector.CapturedTable) {
-	var read []connector.TableName
+	var read []tablename.Ref
 	selected := c.firstSnapshot(d)
 	for _, t := range tables {
-		if selected(t.TableName) {
-			read = append(read, t.TableName)
+		if selected(t.Ref) {
+			read = append(read, t.Ref)
 		}
 	}
 	load := source.EstimateLoad(ctx, read)
@@ -31,17 +32,17 @@ func (c *checker) load(ctx context.Context, d *config.Destination, source *conne
 }
 
 // firstSnapshot matches the captured tables whose existing rows a first start reads.
-func (c *checker) firstSnapshot(d *config.Destination) func(connector.TableName) bool {
+func (c *checker) firstSnapshot(d *config.Destination) func(tablename.Ref) bool {
 	if servesClients := c.cfg.Canal != nil || len(d.Sinks) == 0; servesClients && d.Start == config.StartSnapshot {
 		return factory.MatchTables(d.Snapshot.Tables)
 	}
-	var sinks []func(connector.TableName) bool
+	var sinks []func(tablename.Ref) bool
 	for i := range d.Sinks {
 		if s := &d.Sinks[i]; d.StartsWithSnapshot(s) || factory.Fills(s) {
 			sinks = append(sinks, factory.MatchTables(d.Snapshot.Tables, factory.PublishedTables(d, s)))
 		}
 	}
-	return func(t connector.TableName) bool {
-		return slices.ContainsFunc(sinks, func(match func(connector.TableName) bool) bool { return match(t) })
+	return func(t tablename.Ref) bool {
+		return slices.ContainsFunc(sinks, func(match func(tablename.Ref) bool) bool { return match(t) })
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/keyless"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -28,9 +29,9 @@ type fillInputs struct {
 	otherCluster bool
 
 	// The results of planFill.
-	fillable map[connector.TableName]bool // the mirror publishes the rows that their topics lack
-	keyless  map[connector.TableName]bool
-	left     []connector.TableName // see keyless.Fill
+	fillable map[tablename.Ref]bool // the mirror publishes the rows that their topics lack
+	keyless  map[tablename.Ref]bool
+	left     []tablename.Ref // see keyless.Fill
 }
 
 // planFill finds the tables whose existing rows a mirror can publish.
@@ -38,11 +39,11 @@ func (c *checker) planFill(ctx context.Context, d *state.Destination, p *factory
 	if !factory.Fills(p.Config) {
 		return
 	}
-	in.fillable = map[connector.TableName]bool{}
-	in.keyless = map[connector.TableName]bool{}
+	in.fillable = map[tablename.Ref]bool{}
+	in.keyless = map[tablename.Ref]bool{}
 	snapshot := in.saved == nil && d.Config.StartsWithSnapshot(p.Config)
 	for _, t := range in.tables {
-		in.keyless[t.TableName] = !snapshot && !keyless.HasKey(t)
+		in.keyless[t.Ref] = !snapshot && !keyless.HasKey(t)
 	}
 	wanted := factory.FilledTables(d.Config, p.Config, snapshot)
 	for _, r := range c.listedRoutes() {
@@ -64,8 +65,8 @@ func (c *checker) planFill(ctx context.Context, d *state.Destination, p *factory
 	}
 }
 
-func (in *fillInputs) nameOf(r TableRoute) connector.TableName {
-	return connector.TableName{Schema: r.Schema, Table: r.Name, Caseless: in.tables[0].Caseless}
+func (in *fillInputs) nameOf(r TableRoute) tablename.Ref {
+	return r.TableName().WithCaseless(in.tables[0].Caseless)
 }
 
 // estimateFill reports how many existing rows a mirror may publish, and which it cannot. It reads
@@ -77,10 +78,10 @@ func (c *checker) estimateFill(ctx context.Context, saved *state.Destination, s 
 	d, routes := saved.Config, c.listedRoutes()
 	mirrored, missing := factory.MirroredTables(state.LastRecipe(in.saved), saved.History), missingTopics(ctx, out, routes)
 	slices.Sort(in.moved)
-	var filled, left, withoutTopic []connector.TableName
+	var filled, left, withoutTopic []tablename.Ref
 	for _, r := range routes {
 		t := in.nameOf(r)
-		_, moved := slices.BinarySearch(in.moved, r.Schema+"."+r.Name)
+		_, moved := slices.BinarySearch(in.moved, r.TableName().String())
 		edited := !mirrored(t) || moved || in.otherCluster || slices.Contains(in.left, t)
 		switch {
 		case !edited && !missing(r.Topic):
@@ -94,19 +95,19 @@ func (c *checker) estimateFill(ctx context.Context, saved *state.Destination, s 
 	}
 	c.reportFill(filled, source.EstimateRows(ctx, filled))
 	estimates := source.EstimateRows(ctx, withoutTopic)
-	withoutTopic = slices.DeleteFunc(withoutTopic, func(t connector.TableName) bool { return estimates[t] == 0 })
+	withoutTopic = slices.DeleteFunc(withoutTopic, func(t tablename.Ref) bool { return estimates[t] == 0 })
 	if patterns := state.Patterns(append(left, withoutTopic...)); len(patterns) > 0 {
 		c.warn(keyless.Warning+": "+listNames(patterns),
 			"if consumers lack them, run this after the change: "+state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, patterns))
 	}
 }
 
-func (c *checker) reportFill(tables []connector.TableName, estimates map[connector.TableName]int64) {
+func (c *checker) reportFill(tables []tablename.Ref, estimates map[tablename.Ref]int64) {
 	var names []string
 	var rows int64
 	for _, t := range tables {
 		if n, known := estimates[t]; n > 0 || !known {
-			names = append(names, t.Schema+"."+t.Table)
+			names = append(names, t.String())
 			rows += n
 		}
 	}

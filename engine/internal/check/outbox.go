@@ -24,7 +24,7 @@ func (c *checker) outboxSnapshot(ctx context.Context, d *state.Destination, s *c
 	}
 	var existing []string
 	for _, t := range tables {
-		existing = append(existing, tablefilter.Literal(t.Schema, t.Table))
+		existing = append(existing, tablefilter.Literal(t.Name))
 	}
 	if names, filter := state.SnapshotOutboxes(d.Config, s.Name, existing, d.Config.Snapshot.Tables); names != "" {
 		c.warn(state.SnapshotWarning+": "+names, "to prevent that, give the sink "+filter)

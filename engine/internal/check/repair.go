@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
@@ -46,7 +45,7 @@ func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out sink.S
 	var keyed []TableRoute
 	for _, t := range c.listedRoutes() {
 		if len(t.Key) == 0 {
-			keyless = append(keyless, t.Schema+"."+t.Name)
+			keyless = append(keyless, t.TableName().String())
 		} else {
 			keyed = append(keyed, t)
 		}
@@ -67,7 +66,7 @@ func (c *checker) erasure(ctx context.Context, s *config.Sink, out sink.Sink) {
 	}
 	hasRows := factory.MatchTables(state.WithoutOutboxes(s))
 	keyed := slices.DeleteFunc(c.listedRoutes(), func(t TableRoute) bool {
-		return len(t.Key) == 0 || !hasRows(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: true})
+		return len(t.Key) == 0 || !hasRows(t.TableName().WithCaseless(true))
 	})
 	topics, err := broker.InspectErasure(ctx, firstTopics(keyed))
 	if err != nil {
@@ -87,7 +86,7 @@ func (c *checker) mirrorSettings(ctx context.Context, s *config.Sink, out sink.S
 	hasRows := factory.MatchTables(state.WithoutOutboxes(s))
 	topics := map[string]bool{}
 	for _, t := range c.listedRoutes() {
-		if len(t.Key) > 0 && hasRows(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: true}) {
+		if len(t.Key) > 0 && hasRows(t.TableName().WithCaseless(true)) {
 			topics[t.Topic] = true
 		}
 	}

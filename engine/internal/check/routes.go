@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // routes lists the tables of a sink and returns its distinct topics, fixed names
@@ -36,12 +37,12 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 			fixed[template] = true
 		}
 		for _, t := range tables {
-			if !wanted(t.TableName) {
+			if !wanted(t.Ref) {
 				continue
 			}
 			var to encode.Placement
 			if i == 0 {
-				to, err = previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
+				to, err = previewer.Preview(ctx, &event.Event{Table: event.TableOf(t.Ref)}, nil)
 			} else if to.Topic, err = topicOf(t.Schema, t.Table); err != nil {
 				err = errcode.SinkTopicInvalid.Errorf("%w", err).WithFix("change the topic template, or exclude the table in the sink's tables")
 			}
@@ -49,11 +50,11 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 				err = errcode.SinkTopicInvalid.Errorf("%s is also the heartbeat or transaction topic", to.Topic).WithFix("change heartbeat.topic or transactions.topic")
 			}
 			if err != nil {
-				c.tableFailed(t.TableName, err)
+				c.tableFailed(t.Ref, err)
 				continue
 			}
 			if to.Outbox {
-				c.infof("table %s.%s: outbox, topics %s", t.Schema, t.Table, to.Topic)
+				c.infof("table %s: outbox, topics %s", t.Name, to.Topic)
 				continue
 			}
 			if !fixed[to.Topic] {
@@ -61,7 +62,7 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 			}
 			if i == 0 {
 				key, origin := keyOf(t)
-				if len(key) > 0 && c.hiddenKeys[t.TableName] {
+				if len(key) > 0 && c.hiddenKeys[t.Ref] {
 					key = nil
 					origin = "no key, because a rule hides it"
 				}
@@ -76,19 +77,19 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 
 // hiddenKeys finds the backup copies that lose their key to an inherited rule, and the tables whose key
 // is computed from a hidden column. It ignores errors, which the check of the rules reports.
-func hiddenKeys(ctx context.Context, d *config.Destination, source *connector.Connector, previewer *encode.Previewer, tables []connector.CapturedTable) map[connector.TableName]bool {
+func hiddenKeys(ctx context.Context, d *config.Destination, source *connector.Connector, previewer *encode.Previewer, tables []connector.CapturedTable) map[tablename.Ref]bool {
 	ruled := factory.MatchTables(factory.FollowedRules(d).Columns)
-	var suspects []connector.TableName
+	var suspects []tablename.Ref
 	for _, t := range tables {
-		if len(t.Aliases) > 0 || ruled(t.TableName) {
-			suspects = append(suspects, t.TableName)
+		if len(t.Aliases) > 0 || ruled(t.Ref) {
+			suspects = append(suspects, t.Ref)
 		}
 	}
 	if len(suspects) == 0 {
 		return nil
 	}
-	hidden := map[connector.TableName]bool{}
-	_ = source.Sample(ctx, suspects, 0, func(t connector.TableName, e *event.Event, err error) error {
+	hidden := map[tablename.Ref]bool{}
+	_ = source.Sample(ctx, suspects, 0, func(t tablename.Ref, e *event.Event, err error) error {
 		if err == nil {
 			layout, err := previewer.Layout(ctx, e.Table)
 			hidden[t] = err == nil && len(layout.Key) == 0
@@ -100,7 +101,7 @@ func hiddenKeys(ctx context.Context, d *config.Destination, source *connector.Co
 
 // addTable lists a table. origin says where its key comes from.
 func (c *checker) addTable(t TableRoute, origin string) {
-	text := fmt.Sprintf("table %s.%s: ", t.Schema, t.Name)
+	text := fmt.Sprintf("table %s: ", t.TableName())
 	switch {
 	case len(t.Key) > 0:
 		text += fmt.Sprintf("%s (%s)", origin, strings.Join(t.Key, ", "))
@@ -151,13 +152,13 @@ func (c *checker) keyRule(s *config.Sink, saved *bridge.State) bridge.KeyRule {
 
 // messageKeys returns a function that predicts the message key of a table.
 func messageKeys(s *config.Sink, rule bridge.KeyRule) func(connector.CapturedTable) (columns []string, origin string) {
-	var overrides []func(connector.TableName) bool
+	var overrides []func(tablename.Ref) bool
 	for _, k := range s.KeyColumns {
 		overrides = append(overrides, factory.MatchTables([]string{k.Table}))
 	}
 	return func(t connector.CapturedTable) ([]string, string) {
 		for i, matches := range overrides {
-			if matches(t.TableName) {
+			if matches(t.Ref) {
 				return s.KeyColumns[i].Columns, "key_columns"
 			}
 		}

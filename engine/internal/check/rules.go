@@ -18,18 +18,19 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
 // ruleScope is the set of tables that one rule selects.
 type ruleScope struct {
 	key     string
-	matches func(connector.TableName) bool
+	matches func(tablename.Ref) bool
 	follows bool // it concerns the tables that were renamed or copied from those that it matches
 }
 
 func (s ruleScope) selects(t connector.CapturedTable) bool {
-	return s.matches(t.TableName) || s.follows && slices.ContainsFunc(t.Aliases, s.matches)
+	return s.matches(t.Ref) || s.follows && slices.ContainsFunc(t.Aliases, s.matches)
 }
 
 func ruleScopes(s *config.Sink) (all []ruleScope) {
@@ -51,7 +52,7 @@ func ruleScopes(s *config.Sink) (all []ruleScope) {
 	for i, r := range s.Routes {
 		add("routes", i, r.Table)
 		if regex, _ := topicname.Regex(r.Regex); regex != nil {
-			all[len(all)-1].matches = func(t connector.TableName) bool { return regex.MatchString(t.Schema + "." + t.Table) }
+			all[len(all)-1].matches = func(t tablename.Ref) bool { return regex.MatchString(t.String()) }
 		}
 	}
 	return all
@@ -65,7 +66,7 @@ func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, so
 		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), factory.MatchTables([]string{tablefilter.IgnoreCase(r.Table)}), true})
 	}
 	c.unusedRules(scopes, factory.DestinationLines(c.cfg, d), tables)
-	c.eachDefinition(ctx, source, selectTables(tables, nil, scopes), func(t connector.TableName, e *event.Event, err error) {
+	c.eachDefinition(ctx, source, selectTables(tables, nil, scopes), func(t tablename.Ref, e *event.Event, err error) {
 		if c.failed(err) {
 			return
 		}
@@ -73,12 +74,12 @@ func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, so
 		for i := range e.Table.Columns {
 			names = append(names, e.Table.Columns[i].Name)
 		}
-		c.infof("table %s.%s: captured columns: %s", t.Schema, t.Table, strings.Join(names, ", "))
+		c.infof("table %s: captured columns: %s", t.Name, strings.Join(names, ", "))
 		for _, a := range e.Table.Aliases("") {
 			if slices.ContainsFunc(scopes, func(s ruleScope) bool {
-				return s.matches(connector.TableName{Schema: a.Schema, Table: a.Table, Caseless: t.Caseless})
+				return s.matches(a.TableName().WithCaseless(t.Caseless))
 			}) {
-				c.infof("table %s.%s: related to %s.%s, whose rules it inherits unless inherit is false", t.Schema, t.Table, a.Schema, a.Table)
+				c.infof("table %s: related to %s, whose rules it inherits unless inherit is false", t.Name, a.TableName())
 			}
 		}
 	})
@@ -94,7 +95,7 @@ func (c *checker) inheritance(d *config.Destination, s *config.Sink, t *event.Ta
 		return
 	}
 	for _, note := range inherited {
-		c.infof("table %s.%s inherits a rule: %s", t.Schema, t.Name, note)
+		c.infof("table %s inherits a rule: %s", t.FullName(), note)
 	}
 }
 
@@ -114,24 +115,24 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 		scopes = append(scopes, ruleScope{matches: factory.MatchTables(s.Tables)})
 	}
 	optional := map[string]bool{} // whether any table has the column
-	c.eachDefinition(ctx, source, selectTables(tables, s.Tables, scopes), func(t connector.TableName, e *event.Event, err error) {
+	c.eachDefinition(ctx, source, selectTables(tables, s.Tables, scopes), func(t tablename.Ref, e *event.Event, err error) {
 		if err != nil {
 			return // capturedColumns has reported it
 		}
 		c.inheritance(d, s, e.Table)
 		for _, note := range previewer.RemovedGenerated(e.Table) {
-			c.infof("table %s.%s: %s", t.Schema, t.Table, note)
+			c.infof("table %s: %s", t.Name, note)
 		}
 		for _, column := range previewer.OptionalColumns(e.Table) {
 			optional[column.Name] = optional[column.Name] || column.Lost == nil
 		}
 		for _, w := range previewer.FilterWarnings(e.Table) {
-			c.warn(fmt.Sprintf("table %s.%s: %s", t.Schema, t.Table, w.Problem), w.Fix)
+			c.warn(fmt.Sprintf("table %s: %s", t.Name, w.Problem), w.Fix)
 		}
 		if s.Mirror && len(s.Partitioning) > 0 {
 			layout, _ := previewer.MessageLayout(ctx, e.Table) // Preview reports the error
 			if layout.KeysMove() && !layout.Outbox {
-				c.warn(fmt.Sprintf("table %s.%s is partitioned by a column outside its key; if that changes, a consumer can lose the row although the topic is equal", t.Schema, t.Table),
+				c.warn(fmt.Sprintf("table %s is partitioned by a column outside its key; if that changes, a consumer can lose the row although the topic is equal", t.Name),
 					"partition by key columns, unless that column never changes")
 			}
 		}
@@ -197,11 +198,11 @@ func (c *checker) exposures(ctx context.Context, d *config.Destination, source *
 }
 
 // selectTables returns the tables that match the patterns and one of the scopes.
-func selectTables(tables []connector.CapturedTable, patterns []string, scopes []ruleScope) (selected []connector.TableName) {
+func selectTables(tables []connector.CapturedTable, patterns []string, scopes []ruleScope) (selected []tablename.Ref) {
 	wanted := factory.MatchTables(patterns)
 	for _, t := range tables {
-		if wanted(t.TableName) && slices.ContainsFunc(scopes, func(scope ruleScope) bool { return scope.selects(t) }) {
-			selected = append(selected, t.TableName)
+		if wanted(t.Ref) && slices.ContainsFunc(scopes, func(scope ruleScope) bool { return scope.selects(t) }) {
+			selected = append(selected, t.Ref)
 		}
 	}
 	return selected
@@ -209,14 +210,14 @@ func selectTables(tables []connector.CapturedTable, patterns []string, scopes []
 
 // eachDefinition calls visit with an event without rows for each table, or with
 // the error of a destination's column rule.
-func (c *checker) eachDefinition(ctx context.Context, source *connector.Connector, tables []connector.TableName, visit func(connector.TableName, *event.Event, error)) {
+func (c *checker) eachDefinition(ctx context.Context, source *connector.Connector, tables []tablename.Ref, visit func(tablename.Ref, *event.Event, error)) {
 	remaining := len(tables)
-	err := source.Sample(ctx, tables, 0, func(t connector.TableName, e *event.Event, err error) error {
+	err := source.Sample(ctx, tables, 0, func(t tablename.Ref, e *event.Event, err error) error {
 		remaining--
 		if err == nil || errcode.Of(err) == errcode.SourceColumnRule {
 			visit(t, e, err)
 		} else {
-			c.warnOf(uncheckedPrefix+"the rules for table "+t.Schema+"."+t.Table, err)
+			c.warnOf(uncheckedPrefix+"the rules for table "+t.String(), err)
 		}
 		return nil
 	})
@@ -226,7 +227,7 @@ func (c *checker) eachDefinition(ctx context.Context, source *connector.Connecto
 }
 
 // tableFailed records the error with which the sink would stop at a table.
-func (c *checker) tableFailed(t connector.TableName, err error) {
+func (c *checker) tableFailed(t tablename.Ref, err error) {
 	code, fix := errcode.Of(err), ""
 	if stop, ok := errors.AsType[*encode.StopError](err); ok {
 		err, fix = stop.Err, stop.Fix
@@ -234,7 +235,7 @@ func (c *checker) tableFailed(t connector.TableName, err error) {
 	if code == errcode.SinkTopicInvalid {
 		err = fmt.Errorf("no valid topic: %w", err)
 	}
-	c.add(finding.FromError(SeverityError, "", code.Errorf("table %s.%s: %w", t.Schema, t.Table, err).WithFix(fix)))
+	c.add(finding.FromError(SeverityError, "", code.Errorf("table %s: %w", t.Name, err).WithFix(fix)))
 }
 
 // partitionCounts returns the counts of those topics that exist. The broker
@@ -296,7 +297,7 @@ func (c *checker) sharedTopic(destination string, s *config.Sink, t TableRoute, 
 	if len(t.Key) == 0 || keyField != "" || declined || keepsAllLines {
 		return
 	}
-	table := t.Schema + "." + t.Name
+	table := t.TableName().String()
 	if use.key = strings.Join(t.Key, ","); s.Codec == "maxwell" {
 		use.key += " " + table
 	}

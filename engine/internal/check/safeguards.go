@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // rowStop is a safeguard that stops a sink only at certain rows, which a check does not read.
@@ -84,7 +85,7 @@ func (c *checker) safeguards(ctx context.Context, d *config.Destination, s *conf
 	}
 	suspects := make([][]string, len(stops))
 	published := selectTables(tables, s.Tables, []ruleScope{{matches: factory.MatchTables(s.Tables)}})
-	c.eachDefinition(ctx, source, published, func(t connector.TableName, e *event.Event, err error) {
+	c.eachDefinition(ctx, source, published, func(t tablename.Ref, e *event.Event, err error) {
 		if err != nil {
 			return // capturedColumns has reported it
 		}
@@ -93,7 +94,7 @@ func (c *checker) safeguards(ctx context.Context, d *config.Destination, s *conf
 			return // the check of the rules reports it
 		}
 		for i, stop := range stops {
-			suspects[i] = append(suspects[i], stop.suspects(t.Schema+"."+t.Table, &layout)...)
+			suspects[i] = append(suspects[i], stop.suspects(t.String(), &layout)...)
 		}
 	})
 	for i, stop := range stops {

@@ -10,17 +10,17 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/bridge/schemaregistry"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
 // placedTable is a table that suits a sink's rules and codec.
 type placedTable struct {
-	name connector.TableName
+	name tablename.Ref
 	encode.Placement
 }
 
@@ -98,7 +98,7 @@ func (c *checker) brokerSchemas(ctx context.Context, destination string, s *conf
 func (c *checker) unitChanges(t placedTable, latest string) {
 	if changes := avro.UnitChanges(latest, t.Schemas.Value.Definition); len(changes) > 0 {
 		c.add(Finding{Severity: SeverityWarning, Location: t.Topic, Fix: avro.UnitAdvice,
-			Message: fmt.Sprintf("table %s.%s: %s", t.name.Schema, t.name.Table, strings.Join(changes, ", "))})
+			Message: fmt.Sprintf("table %s: %s", t.name.Name, strings.Join(changes, ", "))})
 	}
 }
 

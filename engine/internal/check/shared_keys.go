@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // sharedKeys names the merged tables that have no index for the keys that others delete. Without
@@ -28,10 +29,10 @@ func (c *checker) sharedKeys(ctx context.Context, s *config.Sink, previewer *enc
 }
 
 func unindexedTables(ctx context.Context, routes []TableRoute, previewer *encode.Previewer, source *connector.Connector) (names []string, _ error) {
-	keys := map[connector.TableName][]string{}
-	byTopic := map[string][]connector.TableName{}
+	keys := map[tablename.Ref][]string{}
+	byTopic := map[string][]tablename.Ref{}
 	for _, r := range routes {
-		name := connector.TableName{Schema: r.Schema, Table: r.Name}
+		name := tablename.Ref{Name: r.TableName()}
 		if len(r.Key) > 0 {
 			keys[name] = r.Key
 			byTopic[r.Topic] = append(byTopic[r.Topic], name)
@@ -41,16 +42,16 @@ func unindexedTables(ctx context.Context, routes []TableRoute, previewer *encode
 	indexes, err := reader.Indexes(ctx, keys)
 	reader.Close()
 	for _, merged := range byTopic {
-		unindexed := slices.DeleteFunc(slices.Clone(merged), func(name connector.TableName) bool { return indexes[name] != "" })
+		unindexed := slices.DeleteFunc(slices.Clone(merged), func(name tablename.Ref) bool { return indexes[name] != "" })
 		if err != nil || len(merged) < 2 || len(unindexed) == 0 {
 			continue
 		}
-		err = source.Sample(ctx, unindexed, 0, func(name connector.TableName, e *event.Event, err error) error {
-			sharesKeys := func(other connector.TableName) bool {
+		err = source.Sample(ctx, unindexed, 0, func(name tablename.Ref, e *event.Event, err error) error {
+			sharesKeys := func(other tablename.Ref) bool {
 				return other != name && verify.KeysIgnoreName(ctx, previewer, e.Table, other)
 			}
 			if err == nil && slices.ContainsFunc(merged[:min(len(merged), verify.SampledTables)], sharesKeys) { // other checks report errors
-				names = append(names, name.Schema+"."+name.Table)
+				names = append(names, name.String())
 			}
 			return nil
 		})

@@ -69,7 +69,7 @@ func (c *checker) reportCollision(topic, kept sinkTopic) {
 		c.add(f)
 	}
 	for _, t := range topic.tables {
-		f.Fix = encode.CollisionFix(t.Schema, t.Name, topic.name)
+		f.Fix = encode.CollisionFix(t.TableName(), topic.name)
 		c.add(f)
 	}
 }

@@ -13,8 +13,8 @@ import (
 func (c *checker) omittedCopies(d *config.Destination, s *config.Sink, tables []connector.CapturedTable) {
 	omits := factory.OmittedCopies(d, s)
 	for _, t := range tables {
-		if omits(t.TableName) {
-			c.warn(tablefilter.CopyWarning+": "+t.Schema+"."+t.Table, tablefilter.CopyFix(t.Schema, t.Table))
+		if omits(t.Ref) {
+			c.warn(tablefilter.CopyWarning+": "+t.String(), tablefilter.CopyFix(t.Name))
 		}
 	}
 }
@@ -22,5 +22,5 @@ func (c *checker) omittedCopies(d *config.Destination, s *config.Sink, tables []
 // withoutCopies returns the other tables, so that later steps ask for no topic or rule for those.
 func withoutCopies(d *config.Destination, s *config.Sink, tables []connector.CapturedTable) []connector.CapturedTable {
 	omits := factory.OmittedCopies(d, s)
-	return slices.DeleteFunc(slices.Clone(tables), func(t connector.CapturedTable) bool { return omits(t.TableName) })
+	return slices.DeleteFunc(slices.Clone(tables), func(t connector.CapturedTable) bool { return omits(t.Ref) })
 }

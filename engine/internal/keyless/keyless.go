@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -29,9 +30,9 @@ const Warning = "the mirror does not publish the existing rows of these tables, 
 
 // Fill has the tables without a key that an edit adds to a mirror, or moves to another topic.
 type Fill struct {
-	Due    []connector.TableName // they need a snapshot
-	Queued []connector.TableName // they have one, perhaps from before a crash
-	Left   []connector.TableName // only an operator may request one
+	Due    []tablename.Ref // they need a snapshot
+	Queued []tablename.Ref // they have one, perhaps from before a crash
+	Left   []tablename.Ref // only an operator may request one
 }
 
 // Edit is a sink that has yet to run with its settings. Its first message would make a topic
@@ -94,7 +95,7 @@ func (e Edit) Plan(ctx context.Context, tables []connector.CapturedTable) (fill 
 }
 
 type affectedTable struct {
-	name     connector.TableName
+	name     tablename.Ref
 	topic    string
 	heldBack bool
 }
@@ -117,27 +118,27 @@ func (e Edit) affectedTables(ctx context.Context, tables []connector.CapturedTab
 	published, mirrored := factory.MatchTables(s.Tables, state.WithoutOutboxes(s)), factory.MirroredTables(last, e.Destination.History)
 	selection := factory.NewSelection(d, s, e.Destination.History)
 	for _, t := range tables {
-		if HasKey(t) || !published(t.TableName) || selection.Hold(t.TableName, nil) != nil {
+		if HasKey(t) || !published(t.Ref) || selection.Hold(t.Ref, nil) != nil {
 			continue
 		}
-		topic, oldTopic := Place(ctx, after, t.TableName).Topic, Place(ctx, before, t.TableName).Topic
-		stays := mirrored(t.TableName) && topic == oldTopic
+		topic, oldTopic := Place(ctx, after, t.Ref).Topic, Place(ctx, before, t.Ref).Topic
+		stays := mirrored(t.Ref) && topic == oldTopic
 		if stays || topic == "" {
 			continue
 		}
-		known := ledger.Of(drift.SinkTable{Sink: s.Name, Schema: t.Schema, Table: t.Table}, "")
+		known := ledger.Of(drift.TableOf(s.Name, t.Name), "")
 		// Unread DDL may have made a table that the mirror has never met. After a CREATE, the stream
 		// has its rows. After a RENAME, they may be those of an excluded table.
-		neverMet := mirrored(t.TableName) && known.Checked.IsZero() && e.Saved.Partitions[oldTopic] == 0
-		affected = append(affected, affectedTable{t.TableName, topic, known.WasExcluded || neverMet})
+		neverMet := mirrored(t.Ref) && known.Checked.IsZero() && e.Saved.Partitions[oldTopic] == 0
+		affected = append(affected, affectedTable{t.Ref, topic, known.WasExcluded || neverMet})
 	}
 	return affected, nil
 }
 
 // Place returns where a table's rows go. The topic is "" if it is invalid, or if p is nil.
-func Place(ctx context.Context, p *encode.Previewer, t connector.TableName) (to encode.Placement) {
+func Place(ctx context.Context, p *encode.Previewer, t tablename.Ref) (to encode.Placement) {
 	if p != nil {
-		to, _ = p.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
+		to, _ = p.Preview(ctx, &event.Event{Table: event.TableOf(t)}, nil)
 	}
 	return to
 }

@@ -22,11 +22,11 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // listInterval bounds how long a table that appears without DDL, as after a GRANT, goes uncounted.
@@ -37,10 +37,10 @@ type Counter struct {
 	Sink   *config.Sink
 	Saved  *state.Destination
 	Source interface {
-		Tables(ctx context.Context, most int) ([]connector.TableName, error)
+		Tables(ctx context.Context, most int) ([]tablename.Ref, error)
 	}
 
-	tables  []connector.TableName
+	tables  []tablename.Ref
 	listed  time.Time
 	version int64 // see state.DriftLog.TablesVersion
 
@@ -85,7 +85,7 @@ func (c *Counter) Count(ctx context.Context, d *config.Destination, cursor *even
 			continue
 		}
 		lacksRows := loads.wasCanceled(t)
-		known := c.Saved.Drifts.Of(drift.SinkTable{Sink: c.Sink.Name, Schema: t.Schema, Table: t.Table}, "")
+		known := c.Saved.Drifts.Of(drift.TableOf(c.Sink.Name, t.Name), "")
 		if wholeSink.Obstacle == drift.NotComparable {
 			known.Verdict = wholeSink.Verdict
 		}
@@ -121,22 +121,22 @@ func (c *Counter) list(ctx context.Context) error {
 
 // unlistedNames returns the captured tables that are named without wildcards, but that the source
 // does not list. A snapshot waits for their grants.
-func (c *Counter) unlistedNames(d *config.Destination, all *loads) []connector.TableName {
+func (c *Counter) unlistedNames(d *config.Destination, all *loads) []tablename.Ref {
 	lists := [][]string{d.Tables, c.Sink.Tables}
 	for _, l := range slices.Concat(all.pending, all.canceled) {
 		lists = append(lists, l.Request.Tables)
 	}
 	captured := factory.MatchTables(d.Tables)
-	return slices.DeleteFunc(factory.UnlistedTables(c.tables, lists...), func(t connector.TableName) bool { return !captured(t) })
+	return slices.DeleteFunc(factory.UnlistedTables(c.tables, lists...), func(t tablename.Ref) bool { return !captured(t) })
 }
 
 // hiddenTables returns those that the ledger knows, but the source hides for lack of a grant.
-func (c *Counter) hiddenTables() (hidden []connector.TableName) {
+func (c *Counter) hiddenTables() (hidden []tablename.Ref) {
 	for _, t := range c.Saved.Drifts.Tables(c.Sink.Name) {
-		isListed := func(n connector.TableName) bool { return n.Schema == t.Schema && n.Table == t.Table }
+		isListed := func(n tablename.Ref) bool { return n.Name == t.TableName() }
 		denied := t.TableDenied != drift.Denial{}
 		if denied && t.PreventsWork() && !slices.ContainsFunc(c.tables, isListed) {
-			hidden = append(hidden, connector.TableName{Schema: t.Schema, Table: t.Table})
+			hidden = append(hidden, tablename.Ref{Name: t.TableName()})
 		}
 	}
 	return hidden

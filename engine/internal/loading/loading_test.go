@@ -9,12 +9,12 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const client = state.SinkPrefix + "k"
@@ -45,10 +45,10 @@ func newScene(t *testing.T, mirror bool) *scene {
 	return s
 }
 
-func (s *scene) Tables(context.Context, int) (tables []connector.TableName, _ error) {
+func (s *scene) Tables(context.Context, int) (tables []tablename.Ref, _ error) {
 	s.listings++
 	for _, name := range s.names {
-		tables = append(tables, connector.TableName{Schema: "db", Table: name})
+		tables = append(tables, tablename.Ref{Schema: "db", Table: name})
 	}
 	return tables, s.err
 }
@@ -95,7 +95,7 @@ func (s *scene) cancel(id string) { s.must(s.Saved.Snapshots.Cancel(s.t.Context(
 func (s *scene) read(id, table string, end int64) {
 	s.must(s.Saved.Snapshots.Append(s.t.Context(), &snapshot.Chunk{
 		Ordinal: end - 2, End: end, Snapshot: new(event.Snapshot), Table: new(event.Table), Parts: []snapshot.Part{{Rows: 1}},
-		After: snapshot.Progress{Request: id, Upto: &snapshot.Table{Schema: "db", Name: table}},
+		After: snapshot.Progress{Request: id, Upto: &snapshot.SavedName{Schema: "db", Table: table}},
 	}))
 }
 

@@ -6,18 +6,18 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // load is a snapshot for the sink, other than a repair.
 type load struct {
 	snapshot.Ended // only the request, while it is queued
 
-	matches   func(connector.TableName) bool
+	matches   func(tablename.Ref) bool
 	confirmed []snapshot.Progress // of a pending one: the tables that all of these have finished are in the broker
 }
 
@@ -91,8 +91,8 @@ func (c *Counter) loads(d *config.Destination, ordinal int64, born time.Time) *l
 }
 
 // isPending reports whether a snapshot has rows of a table that the broker has yet to confirm.
-func (all *loads) isPending(t connector.TableName) bool {
-	name := snapshot.Table{Schema: t.Schema, Name: t.Table}
+func (all *loads) isPending(t tablename.Ref) bool {
+	name := snapshot.SavedName(t.Name)
 	unfinished := func(p snapshot.Progress) bool {
 		isActive := slices.ContainsFunc(p.Active, func(a snapshot.TableProgress) bool { return a.Table == name })
 		return p.Upto == nil || p.Upto.Before(name) || isActive || slices.Contains(p.Again, name)
@@ -104,13 +104,13 @@ func (all *loads) isPending(t connector.TableName) bool {
 
 // isAboutToComplete reports whether a pending snapshot reads a whole table, which then stops counting with
 // its last row. [loads.mayFindTables] keeps the count above 0 until that snapshot has completed.
-func (all *loads) isAboutToComplete(t connector.TableName) bool {
+func (all *loads) isAboutToComplete(t tablename.Ref) bool {
 	return slices.ContainsFunc(all.pending, func(l load) bool { return all.readsWhole(l, t) })
 }
 
 // mayFindTables reports whether a pending snapshot can still read tables other than the listed ones.
 // It lists them again before it ends, and an automatic one waits until any table matches.
-func (all *loads) mayFindTables(listed []connector.TableName) bool {
+func (all *loads) mayFindTables(listed []tablename.Ref) bool {
 	return slices.ContainsFunc(all.pending, func(l load) bool {
 		return l.Request.Reason != snapshot.ReasonOrdered || slices.ContainsFunc(listed, l.matches)
 	})
@@ -118,7 +118,7 @@ func (all *loads) mayFindTables(listed []connector.TableName) bool {
 
 // wasCanceled reports whether a table's first snapshot was canceled, and no later one has completed.
 // The log does not say which tables a canceled request had finished, so they all count.
-func (all *loads) wasCanceled(t connector.TableName) bool {
+func (all *loads) wasCanceled(t tablename.Ref) bool {
 	return slices.ContainsFunc(all.canceled, func(canceled load) bool {
 		wasPartial := canceled.Request.Reason == snapshot.ReasonOrdered && !all.readsWhole(canceled, t)
 		makesUp := func(l load) bool {
@@ -136,9 +136,9 @@ func (l *load) mayRepeat() bool {
 }
 
 // readsWhole reports whether a request is for all rows of a table that the destination selects.
-func (all *loads) readsWhole(l load, t connector.TableName) bool {
+func (all *loads) readsWhole(l load, t tablename.Ref) bool {
 	for name, condition := range l.Request.Where {
-		if strings.EqualFold(name, t.Schema+"."+t.Table) && condition != all.where[name] {
+		if strings.EqualFold(name, t.String()) && condition != all.where[name] {
 			return false
 		}
 	}
@@ -146,7 +146,7 @@ func (all *loads) readsWhole(l load, t connector.TableName) bool {
 }
 
 // replacesFill reports whether a completed snapshot has given a mirror the rows of a table.
-func (all *loads) replacesFill(t connector.TableName, known *drift.Table) bool {
+func (all *loads) replacesFill(t tablename.Ref, known *drift.Table) bool {
 	return slices.ContainsFunc(all.completed, func(l load) bool {
 		// A mirror always has patterns. A request without them predates it, or release 0.8 has trimmed it.
 		knewTheMirror := len(l.Request.Published[all.client]) > 0

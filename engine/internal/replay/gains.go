@@ -10,13 +10,13 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/bridge/transform"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // gains protects the rows that a sink's new settings publish, but its saved ones do not, such as
@@ -37,7 +37,7 @@ type gains struct {
 	unproven atomic.Bool  // such a transaction is passing the barrier
 
 	mu     sync.Mutex
-	tables []connector.TableName // nil until they are listed
+	tables []tablename.Ref // nil until they are listed
 }
 
 // protectGains takes over the barrier.
@@ -183,7 +183,7 @@ func (g *gains) listTables(ctx context.Context) error {
 	had := factory.SavedSelection(g.saved, g.History).Publishes
 	has := factory.SavedSelection(g.next, g.History).Publishes
 	rules := loosened(g.saved, g.next)
-	g.tables = []connector.TableName{}
+	g.tables = []tablename.Ref{}
 	for _, t := range captured {
 		wider := slices.ContainsFunc(rules, func(r transform.FilterRule) bool { return appliesTo(r, t) })
 		if has(t) && (wider || !had(t)) {
@@ -193,7 +193,7 @@ func (g *gains) listTables(ctx context.Context) error {
 	return nil
 }
 
-func appliesTo(rule transform.FilterRule, t connector.TableName) bool {
+func appliesTo(rule transform.FilterRule, t tablename.Ref) bool {
 	tables, err := tablefilter.NewProtective(rule.Table)
-	return rule.Table == "" || err != nil || tables.Match(t.Schema, t.Table)
+	return rule.Table == "" || err != nil || tables.MatchName(t.Name)
 }

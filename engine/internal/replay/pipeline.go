@@ -9,7 +9,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/control/state"
@@ -17,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -54,7 +54,7 @@ type Job struct {
 	Guarded func(*server.Client) bridge.Client
 
 	// Tables lists the tables that the destination captures now.
-	Tables func(context.Context) ([]connector.TableName, error)
+	Tables func(context.Context) ([]tablename.Ref, error)
 
 	// Sent, if set, is a position after all that the sink has published.
 	Sent *event.Position

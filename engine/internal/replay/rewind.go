@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/recovery"
@@ -61,7 +60,7 @@ type rewind struct {
 	read    event.Position // last transaction end that passed the barrier
 	arrived atomic.Bool    // the barrier has let the reader reach end
 
-	repeated sync.Map // has the connector.TableName of each table that it has read changes of
+	repeated sync.Map // has the tablename.Ref of each table that it has read changes of
 }
 
 // voidProofs ends the proofs of the tables whose changes are about to be repeated (I17). Once is
@@ -72,9 +71,9 @@ func (w *rewind) voidProofs(ctx context.Context, events []*event.Event) error {
 		if e.Kind != event.Rows || e.Table == nil {
 			continue
 		}
-		name := connector.TableName{Schema: e.Table.Schema, Table: e.Table.Name, Caseless: e.Table.Caseless}
+		name := e.Table.Ref()
 		if _, seen := w.repeated.LoadOrStore(name, nil); !seen && factory.MatchTables(s.Tables, state.WithoutOutboxes(s))(name) {
-			w.Drifts.Apply(drift.Rewound{Table: drift.SinkTable{Sink: s.Name, Schema: name.Schema, Table: name.Table}})
+			w.Drifts.Apply(drift.Rewound{Table: drift.TableOf(s.Name, name.Name)})
 		}
 	}
 	return w.Drifts.Save(ctx)

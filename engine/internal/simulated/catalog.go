@@ -5,19 +5,19 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // The server is a MySQL in UTC that logs full rows, and the account may read everything. Each table has the
 // primary key id. None is ever created, copied, renamed or dropped.
 
 // Tables implements factory.Source.
-func (s *Source) Tables(context.Context, int) (names []connector.TableName, _ error) {
+func (s *Source) Tables(context.Context, int) (names []tablename.Ref, _ error) {
 	for _, table := range s.db.Tables {
 		if s.tables.Match(Schema, table) {
-			names = append(names, connector.TableName{Schema: Schema, Table: table})
+			names = append(names, tablename.Ref{Schema: Schema, Table: table})
 		}
 	}
 	return names, nil
@@ -27,7 +27,7 @@ func (s *Source) Tables(context.Context, int) (names []connector.TableName, _ er
 func (s *Source) CapturedTables(ctx context.Context) (tables []connector.CapturedTable, _ error) {
 	names, err := s.Tables(ctx, len(s.db.Tables))
 	for _, name := range names {
-		tables = append(tables, connector.CapturedTable{TableName: name, PrimaryKey: []string{"id"}})
+		tables = append(tables, connector.CapturedTable{Ref: name, PrimaryKey: []string{"id"}})
 	}
 	return tables, err
 }
@@ -39,10 +39,10 @@ func (db *Database) currentDefinition(table string) *event.Table {
 }
 
 // Outlines implements factory.Source.
-func (s *Source) Outlines(ctx context.Context, tables []connector.TableName, visit func(connector.Outline)) error {
+func (s *Source) Outlines(ctx context.Context, tables []tablename.Ref, visit func(connector.Outline)) error {
 	names, err := s.Tables(ctx, len(s.db.Tables))
 	for _, name := range names {
-		if len(tables) == 0 || slices.Contains(tables, name) || slices.Contains(tables, connector.TableName{Schema: Schema}) {
+		if len(tables) == 0 || slices.Contains(tables, name) || slices.Contains(tables, tablename.Ref{Schema: Schema}) {
 			visit(connector.Outline{Table: s.db.currentDefinition(name.Table)})
 		}
 	}
@@ -50,15 +50,15 @@ func (s *Source) Outlines(ctx context.Context, tables []connector.TableName, vis
 }
 
 // Describe implements factory.Source.
-func (s *Source) Describe(_ context.Context, tables []connector.TableName, visit func(connector.Description)) error {
+func (s *Source) Describe(_ context.Context, tables []tablename.Ref, visit func(connector.Description)) error {
 	for _, name := range tables {
-		visit(connector.Description{TableName: name, Definition: s.db.currentDefinition(name.Table), UniqueKeys: [][]string{{"id"}}})
+		visit(connector.Description{Ref: name, Definition: s.db.currentDefinition(name.Table), UniqueKeys: [][]string{{"id"}}})
 	}
 	return nil
 }
 
 // TablesWithRows implements factory.Source.
-func (s *Source) TablesWithRows(_ context.Context, tables []ddl.Name) (found []ddl.Name, _ error) {
+func (s *Source) TablesWithRows(_ context.Context, tables []tablename.Name) (found []tablename.Name, _ error) {
 	for _, name := range tables {
 		if name.Schema == Schema && len(s.db.Rows([]string{name.Table})) > 0 {
 			found = append(found, name)
@@ -111,10 +111,10 @@ func (s *Source) CheckTables(context.Context, []string) error { return nil }
 func (s *Source) CheckCondition(context.Context, string, string) error { return nil }
 
 // DeclaredPeriods implements factory.Source.
-func (s *Source) DeclaredPeriods(context.Context) ([]connector.TableName, error) { return nil, nil }
+func (s *Source) DeclaredPeriods(context.Context) ([]tablename.Ref, error) { return nil, nil }
 
 // UnloggedColumns implements factory.Source.
-func (s *Source) UnloggedColumns(context.Context, []connector.TableName) (map[event.Name][]string, error) {
+func (s *Source) UnloggedColumns(context.Context, []tablename.Ref) (map[tablename.Name][]string, error) {
 	return nil, nil
 }
 
@@ -145,6 +145,6 @@ func (s *Source) RowImage(context.Context) (image, fix string, err error) { retu
 func (s *Source) RequireSelectOnAll(context.Context, string) error { return nil }
 
 // Unreadable implements factory.Source.
-func (s *Source) Unreadable(context.Context, []connector.TableName) ([]connector.UnreadableTable, error) {
+func (s *Source) Unreadable(context.Context, []tablename.Ref) ([]connector.UnreadableTable, error) {
 	return nil, nil
 }

@@ -198,7 +198,7 @@ func (r *reader) takeSnapshot(ctx context.Context, changed <-chan struct{}) (pro
 	for _, row := range rows {
 		chunk.Parts = append(chunk.Parts, snapshot.Part{Rows: 1, Raw: row.appendImage(nil, chunk.Table)})
 	}
-	after.Upto, after.Rows = &snapshot.Table{Schema: Schema, Name: table}, after.Rows+int64(len(rows))
+	after.Upto, after.Rows = &snapshot.SavedName{Schema: Schema, Table: table}, after.Rows+int64(len(rows))
 	chunk.After, chunk.End = after, chunk.End+int64(len(rows))
 	if !r.process.Dead() {
 		r.db.OnChunk(request, chunk)
@@ -212,13 +212,13 @@ func (r *reader) takeSnapshot(ctx context.Context, changed <-chan struct{}) (pro
 	return true, r.emitChunk(ctx, chunk)
 }
 
-func (r *reader) nextTable(request snapshot.Request, done *snapshot.Table) string {
+func (r *reader) nextTable(request snapshot.Request, done *snapshot.SavedName) string {
 	wanted, err := tablefilter.New(request.Tables)
 	if err != nil {
 		panic(err)
 	}
 	for _, table := range r.db.Tables {
-		if r.tables.Match(Schema, table) && wanted.Match(Schema, table) && (done == nil || table > done.Name) {
+		if r.tables.Match(Schema, table) && wanted.Match(Schema, table) && (done == nil || table > done.Table) {
 			return table
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -38,7 +38,7 @@ func (a *activity) add(rows, window int64) {
 
 func (c *Counter) windowAt(now time.Time) int64 { return int64(now.Sub(c.since) / rateWindow) }
 
-func (c *Counter) activityOf(name tableName) *activity {
+func (c *Counter) activityOf(name tablename.Name) *activity {
 	a := c.activities[name]
 	if a == nil {
 		a = new(activity)
@@ -53,27 +53,27 @@ func (c *Counter) activityOf(name tableName) *activity {
 func (c *Counter) evictActivities(now time.Time) {
 	if len(c.activities) == maxActivities {
 		idle := c.windowAt(now.Add(-idleAfter))
-		maps.DeleteFunc(c.activities, func(_ tableName, a *activity) bool { return a.window < idle })
+		maps.DeleteFunc(c.activities, func(_ tablename.Name, a *activity) bool { return a.window < idle })
 	}
 }
 
 // ActiveSince returns the tables that have had rows since about a time.
-func (c *Counter) ActiveSince(since time.Time) (tables []event.Name) {
+func (c *Counter) ActiveSince(since time.Time) (tables []tablename.Name) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, a := range c.activities {
 		if since.Before(c.since) || a.window >= c.windowAt(since) {
-			tables = append(tables, event.Name{Schema: name.schema, Name: name.table})
+			tables = append(tables, name)
 		}
 	}
 	return tables
 }
 
 // Activity returns the confirmed rows of a table, and their recent rate.
-func (c *Counter) Activity(schema, table string, now time.Time) (rows int64, perSecond float64) {
+func (c *Counter) Activity(name tablename.Name, now time.Time) (rows int64, perSecond float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	known := c.activities[tableName{schema, table}]
+	known := c.activities[name]
 	if known == nil {
 		return 0, 0
 	}
@@ -96,7 +96,7 @@ func (c *Counter) Busiest(n int, now time.Time) (ranked []admin.TableRate) {
 		if len(ranked) == n && t.Compare(ranked[n-1]) > 0 { // most tables need no name
 			continue
 		}
-		t.Name = name.schema + "." + name.table
+		t.Name = name.String()
 		i, _ := slices.BinarySearchFunc(ranked, t, admin.TableRate.Compare)
 		ranked = slices.Insert(ranked, i, t)
 		ranked = ranked[:min(len(ranked), n)]
@@ -105,10 +105,10 @@ func (c *Counter) Busiest(n int, now time.Time) (ranked []admin.TableRate) {
 }
 
 // LastChange returns when a table last had a row that was not a snapshot's, or the zero time.
-func (c *Counter) LastChange(schema, table string) time.Time {
+func (c *Counter) LastChange(name tablename.Name) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if a := c.activities[tableName{schema, table}]; a != nil && a.changed > 0 {
+	if a := c.activities[name]; a != nil && a.changed > 0 {
 		return c.since.Add(a.changed)
 	}
 	return time.Time{}

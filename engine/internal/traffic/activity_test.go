@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
@@ -22,7 +23,7 @@ func TestEveryTableHasARate(t *testing.T) {
 		}
 		for idle, want := range map[time.Duration]float64{0: 3, rateWindow: 1, 2 * rateWindow: 0} {
 			for _, e := range batch {
-				if rows, rate := c.Activity("shop", e.Table.Name, time.Now().Add(idle)); rows != 75 || rate != want {
+				if rows, rate := c.Activity(tablename.Name{Schema: "shop", Table: e.Table.Name}, time.Now().Add(idle)); rows != 75 || rate != want {
 					t.Fatalf("table %s, idle for %v: %d rows, %v per second", e.Table.Name, idle, rows, rate)
 				}
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 const (
@@ -25,8 +26,6 @@ const (
 
 var latencyBounds = [...]float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 1800}
 
-type tableName struct{ schema, table string }
-
 type tableCounter struct {
 	admin.TableRows
 	lastUsed time.Time
@@ -38,8 +37,8 @@ type Counter struct {
 	since time.Time
 
 	mu         sync.Mutex
-	tables     map[tableName]*tableCounter
-	activities map[tableName]*activity
+	tables     map[tablename.Name]*tableCounter
+	activities map[tablename.Name]*activity
 	other      admin.TableRows
 	lastEvict  time.Time
 	buckets    [len(latencyBounds) + 1]uint64
@@ -48,7 +47,7 @@ type Counter struct {
 
 // New returns a counter at zero.
 func New() *Counter {
-	return &Counter{since: time.Now(), tables: map[tableName]*tableCounter{}, activities: map[tableName]*activity{}, other: admin.TableRows{Table: admin.OtherTables}}
+	return &Counter{since: time.Now(), tables: map[tablename.Name]*tableCounter{}, activities: map[tablename.Name]*activity{}, other: admin.TableRows{Table: admin.OtherTables}}
 }
 
 // Add counts a batch that the broker has just confirmed, as
@@ -92,13 +91,13 @@ func (c *Counter) Add(events []*event.Event) {
 }
 
 func (c *Counter) countsOf(t *event.Table, now time.Time) (*admin.TableRows, *activity) {
-	name := tableName{t.Schema, t.Name}
+	name := t.TableName()
 	counter := c.tables[name]
 	if counter == nil {
 		if len(c.tables) == maxTables && now.Sub(c.lastEvict) >= evictInterval {
 			c.lastEvict = now
 			c.evictActivities(now)
-			maps.DeleteFunc(c.tables, func(_ tableName, t *tableCounter) bool { return now.Sub(t.lastUsed) >= idleAfter })
+			maps.DeleteFunc(c.tables, func(_ tablename.Name, t *tableCounter) bool { return now.Sub(t.lastUsed) >= idleAfter })
 		}
 		if len(c.tables) == maxTables {
 			return &c.other, c.activityOf(name)

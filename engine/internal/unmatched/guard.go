@@ -233,10 +233,10 @@ func (g *Guard) NoteStatements(ctx context.Context, events []*event.Event) {
 		for _, c := range e.Stmt.Changes {
 			// DROP TABLE IF EXISTS is logged for any name, so a drop proves nothing.
 			if c.Object == event.ObjectTable && c.Action != event.ActionDrop {
-				g.note(ctx, &event.Table{Schema: c.Schema, Name: c.Name, Caseless: e.Stmt.Caseless})
+				g.note(ctx, event.TableOf(c.Target().WithCaseless(e.Stmt.Caseless)))
 			}
 			if c.Object == event.ObjectTable && c.Action == event.ActionRename {
-				g.note(ctx, &event.Table{Schema: c.Old.Schema, Name: c.Old.Name, Caseless: e.Stmt.Caseless})
+				g.note(ctx, event.TableOf(c.Old.WithCaseless(e.Stmt.Caseless)))
 			}
 		}
 	}

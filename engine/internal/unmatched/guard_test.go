@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // world is a source that captures the database shop, and the saved state.
@@ -42,7 +43,7 @@ func (w *world) Missing(_ context.Context, patterns []string) (map[string]bool, 
 	return absent, w.err
 }
 
-func (w *world) Outlines(_ context.Context, _ []connector.TableName, visit func(connector.Outline)) error {
+func (w *world) Outlines(_ context.Context, _ []tablename.Ref, visit func(connector.Outline)) error {
 	w.lookups++
 	for _, t := range w.tables {
 		visit(connector.Outline{Table: t})
@@ -79,7 +80,7 @@ func filters(rules ...transform.FilterRule) transform.Rules { return transform.R
 
 type renamedFrom string
 
-func (renamedFrom) Origin(event.OriginSearch) (event.Name, bool) { return event.Name{}, false }
+func (renamedFrom) Origin(event.OriginSearch) (tablename.Name, bool) { return tablename.Name{}, false }
 
 func (r renamedFrom) Aliases(column string) []event.Alias {
 	return []event.Alias{{Schema: "shop", Table: string(r), Column: column}}
@@ -189,7 +190,7 @@ func TestFailedLookupIsNoAnswer(t *testing.T) {
 
 func TestStatementsProveATable(t *testing.T) {
 	for want, changes := range map[bool][]event.Change{
-		true:  {{Action: event.ActionCreate, Name: "card"}, {Action: event.ActionRename, Name: "x", Old: event.Name{Schema: "shop", Name: "card"}}},
+		true:  {{Action: event.ActionCreate, Name: "card"}, {Action: event.ActionRename, Name: "x", Old: tablename.Name{Schema: "shop", Table: "card"}}},
 		false: {{Action: event.ActionDrop, Name: "card"}, {Action: event.ActionCreate, Name: "cards"}},
 	} {
 		for _, c := range changes {

@@ -7,20 +7,20 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func (w *world) holdBack(_ context.Context, t *event.Table, mark string) error {
-	w.history.Suspect(ddl.Name{Schema: t.Schema, Table: t.Name}, mark)
+	w.history.Suspect(tablename.Name{Schema: t.Schema, Table: t.Name}, mark)
 	return w.saveErr
 }
 
 // traced returns a table with the lineage of the world's history.
 func (w *world) traced(name string, columns ...string) *event.Table {
 	t := table(name, columns...)
-	t.Lineage = w.history.Lineage(ddl.Name{Schema: t.Schema, Table: t.Name})
+	t.Lineage = w.history.Lineage(tablename.Name{Schema: t.Schema, Table: t.Name})
 	return t
 }
 

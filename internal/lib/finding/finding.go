@@ -2,7 +2,10 @@
 // engine all report. Its types are public in package engine.
 package finding
 
-import "github.com/binlogmq/binlogmq/internal/lib/errcode"
+import (
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
+)
 
 // Severity says how a [Finding] affects a run.
 type Severity string
@@ -43,4 +46,9 @@ type TableRoute struct {
 	Name   string   `json:"name"`
 	Key    []string `json:"key,omitempty"` // columns of the message key
 	Topic  string   `json:"topic,omitempty"`
+}
+
+// TableName returns the name of the table.
+func (r TableRoute) TableName() tablename.Name {
+	return tablename.Name{Schema: r.Schema, Table: r.Name}
 }

@@ -3,32 +3,19 @@
 package foreignkey
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
-)
 
-// Table is a table's name, in lowercase if the server ignores case.
-type Table struct {
-	Schema string `json:"schema"`
-	Table  string `json:"table"`
-}
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
+)
 
 // Column is a column's name, in lowercase.
 type Column struct {
-	Table Table
+	Table tablename.Name
 	Name  string
 }
-
-// NewTable returns the name of a table. caseless says that the server ignores case.
-func NewTable(schema, table string, caseless bool) Table {
-	if caseless {
-		return Table{strings.ToLower(schema), strings.ToLower(table)}
-	}
-	return Table{schema, table}
-}
-
-func (t Table) String() string { return t.Schema + "." + t.Table }
 
 // The actions of a Key.
 const (
@@ -36,14 +23,31 @@ const (
 	SetNull = "SET NULL"
 )
 
-// Key is a foreign key with an action that changes its table. Its JSON form is stored.
+// Key is a foreign key with an action that changes its table. The names of its tables are
+// folded, as all in this package are. Its JSON form is stored.
 type Key struct {
-	Child         Table    `json:"child"`
-	Parent        Table    `json:"parent"`
-	Columns       []string `json:"columns"`             // in lowercase
-	ParentColumns []string `json:"parent_columns"`      // likewise
-	OnDelete      string   `json:"on_delete,omitempty"` // Cascade, SetNull or ""
-	OnUpdate      string   `json:"on_update,omitempty"` // likewise
+	Child         tablename.Name `json:"child"`
+	Parent        tablename.Name `json:"parent"`
+	Columns       []string       `json:"columns"`             // in lowercase
+	ParentColumns []string       `json:"parent_columns"`      // likewise
+	OnDelete      string         `json:"on_delete,omitempty"` // Cascade, SetNull or ""
+	OnUpdate      string         `json:"on_update,omitempty"` // likewise
+}
+
+// SavedName is the stored form of a table's name.
+type SavedName struct {
+	Schema string `json:"schema"`
+	Table  string `json:"table"`
+}
+
+// MarshalJSON writes the tables as SavedName. Decoding needs no such help, as it ignores the case of field names.
+func (k Key) MarshalJSON() ([]byte, error) {
+	type fields Key
+	return json.Marshal(struct {
+		Child  SavedName `json:"child"`
+		Parent SavedName `json:"parent"`
+		fields
+	}{SavedName(k.Child), SavedName(k.Parent), fields(k)})
 }
 
 func (k *Key) String() string { return fmt.Sprintf("%s (%s)", k.Child, strings.Join(k.Columns, ", ")) }

@@ -4,10 +4,12 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestEffects(t *testing.T) {
-	a, b, c := Table{"db", "a"}, Table{"db", "b"}, Table{"db", "c"}
+	a, b, c := tablename.Name{Schema: "db", Table: "a"}, tablename.Name{Schema: "db", Table: "b"}, tablename.Name{Schema: "db", Table: "c"}
 	g := NewGraph([]*Key{
 		{b, a, []string{"x", "y"}, []string{"id", "n"}, "", Cascade},
 		{c, b, []string{"z"}, []string{"x"}, Cascade, SetNull},

@@ -1,22 +1,23 @@
 package foreignkey
 
 import (
-	"cmp"
 	"slices"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Graph is a set of foreign keys. It is immutable.
 type Graph struct {
 	All               []*Key // by child
-	ByChild, ByParent map[Table][]*Key
+	ByChild, ByParent map[tablename.Name][]*Key
 }
 
 // NewGraph takes over keys.
 func NewGraph(keys []*Key) *Graph {
 	slices.SortStableFunc(keys, func(a, b *Key) int {
-		return cmp.Or(cmp.Compare(a.Child.Schema, b.Child.Schema), cmp.Compare(a.Child.Table, b.Child.Table))
+		return tablename.Compare(a.Child, b.Child)
 	})
-	g := &Graph{All: keys, ByChild: map[Table][]*Key{}, ByParent: map[Table][]*Key{}}
+	g := &Graph{All: keys, ByChild: map[tablename.Name][]*Key{}, ByParent: map[tablename.Name][]*Key{}}
 	for _, k := range keys {
 		g.ByChild[k.Child] = append(g.ByChild[k.Child], k)
 		g.ByParent[k.Parent] = append(g.ByParent[k.Parent], k)
@@ -52,12 +53,14 @@ func (g *Graph) Linked(key *Key) (all []Column) {
 }
 
 // Subtree returns a table, and then all that refer to it through any number of levels.
-func (g *Graph) Subtree(root Table) []Table { return g.Subtrees([]Table{root}) }
+func (g *Graph) Subtree(root tablename.Name) []tablename.Name {
+	return g.Subtrees([]tablename.Name{root})
+}
 
 // Subtrees is Subtree for several tables. It returns each table once.
-func (g *Graph) Subtrees(roots []Table) (tables []Table) {
-	seen := map[Table]bool{}
-	add := func(t Table) {
+func (g *Graph) Subtrees(roots []tablename.Name) (tables []tablename.Name) {
+	seen := map[tablename.Name]bool{}
+	add := func(t tablename.Name) {
 		if !seen[t] {
 			seen[t], tables = true, append(tables, t)
 		}
@@ -75,20 +78,20 @@ func (g *Graph) Subtrees(roots []Table) (tables []Table) {
 
 // Effect is what foreign keys may do to one table.
 type Effect struct {
-	Table   Table
+	Table   tablename.Name
 	Columns []string // those that ON UPDATE CASCADE gives new values
 }
 
 // edit is a delete from a table, or with a column an update of it.
 type edit struct {
-	table  Table
+	table  tablename.Name
 	column string
 }
 
 // Effects returns what an update of a column affects, or for "" a delete, through any number of levels.
-func (g *Graph) Effects(parent Table, column string) (all []Effect) {
+func (g *Graph) Effects(parent tablename.Name, column string) (all []Effect) {
 	first := edit{parent, column}
-	seen, positions := map[edit]bool{first: true}, map[Table]int{}
+	seen, positions := map[edit]bool{first: true}, map[tablename.Name]int{}
 	for todo := []edit{first}; len(todo) > 0; todo = todo[1:] {
 		for _, key := range g.ByParent[todo[0].table] {
 			for _, next := range key.consequences(todo[0].column) {

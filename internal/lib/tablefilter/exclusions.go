@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // onlyFlag follows the ! of an exclusion whose tables are no secret, so that those made from them are published.
@@ -29,9 +31,9 @@ func Exclusions(patterns []string) *Filter {
 
 // Only returns the first pattern of the result of [Exclusions] that matches a table, as it
 // was written and with (?only).
-func Only(exclusions *Filter, schema, table string) (written, only string) {
+func Only(exclusions *Filter, name tablename.Name) (written, only string) {
 	for _, pattern := range exclusions.text {
-		if f, err := NewProtective(pattern); err == nil && f.For(exclusions.fold).Match(schema, table) {
+		if f, err := NewProtective(pattern); err == nil && f.For(exclusions.fold).MatchName(name) {
 			return "!" + pattern, "!" + onlyFlag + pattern
 		}
 	}
@@ -42,8 +44,8 @@ var numberInName = regexp.MustCompile(`(_\d+)+`)
 
 // Family returns a pattern for a table and for those that differ in the numbers after
 // an underscore, such as each month's or each tenant's.
-func Family(schema, table string) string {
-	return numberInName.ReplaceAllString(Literal(schema, table), "_*")
+func Family(name tablename.Name) string {
+	return numberInName.ReplaceAllString(Literal(name), "_*")
 }
 
 // Named returns a filter of the tables that the patterns select without wildcards.
@@ -64,14 +66,14 @@ func IsName(pattern string) bool { return len(Named([]string{pattern}).rules) > 
 // Unlisted returns the tables that lists of patterns name without wildcards, and that a listing
 // lacks in any letter case. A source lists neither missing tables nor those without a grant.
 // The caller must still check that the lists select them.
-func Unlisted(listed []Names, lists ...[]string) (unlisted []Names) {
+func Unlisted(listed []tablename.Name, lists ...[]string) (unlisted []tablename.Name) {
 	seen := map[string]bool{}
 	for _, n := range listed {
 		seen[strings.ToLower(n.String())] = true
 	}
 	for _, r := range Named(slices.Concat(lists...)).rules {
 		schema, table := r.tables().Names()
-		name := Names{schema, table}
+		name := tablename.Name{Schema: schema, Table: table}
 		key := strings.ToLower(name.String())
 		if !seen[key] && !IsSystem(schema) {
 			unlisted = append(unlisted, name)

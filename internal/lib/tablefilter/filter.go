@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"unicode/utf8"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // maxCached bounds the verdicts remembered; a server with more tables than that
@@ -27,11 +29,9 @@ type Filter struct {
 	observer func(schema, table string)
 
 	mu     sync.RWMutex
-	cache  map[name]bool
+	cache  map[tablename.Name]bool
 	folded *Filter // see Folded
 }
-
-type name struct{ schema, table string }
 
 type rule struct {
 	exclude       bool
@@ -145,7 +145,7 @@ func (f *Filter) Match(schema, table string) bool {
 		take, _ := f.decide(schema, table, (*rule).matches)
 		return take
 	}
-	k := name{schema, table}
+	k := tablename.Name{Schema: schema, Table: table}
 	f.mu.RLock()
 	v, ok := f.cache[k]
 	f.mu.RUnlock()
@@ -154,18 +154,24 @@ func (f *Filter) Match(schema, table string) bool {
 	}
 	v, _ = f.decide(schema, table, (*rule).matches)
 	// The names may share memory with a network buffer: keep copies.
-	k = name{strings.Clone(schema), strings.Clone(table)}
+	k = tablename.Name{Schema: strings.Clone(schema), Table: strings.Clone(table)}
 	if f.observer != nil {
-		f.observer(k.schema, k.table)
+		f.observer(k.Schema, k.Table)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.cache == nil || len(f.cache) >= maxCached {
-		f.cache = make(map[name]bool)
+		f.cache = make(map[tablename.Name]bool)
 	}
 	f.cache[k] = v
 	return v
 }
+
+// MatchName is Match for a table's name.
+func (f *Filter) MatchName(n tablename.Name) bool { return f.Match(n.Schema, n.Table) }
+
+// MatchRef reports whether the table is taken, and compares names as its source does.
+func (f *Filter) MatchRef(r tablename.Ref) bool { return f.For(r.Caseless).MatchName(r.Name) }
 
 // decide returns the verdict on a table, and the index of the last rule that matches it.
 func (f *Filter) decide(schema, table string, matches func(r *rule, schema, table string) bool) (take bool, by int) {
@@ -368,6 +374,6 @@ func (g glob) match(s string) bool {
 var literalEscaper = strings.NewReplacer(`\`, `\\`, ".", `\.`, "*", `\*`, "?", `\?`, "!", `\!`, " ", `\ `)
 
 // Literal returns the pattern that matches exactly one table.
-func Literal(schema, table string) string {
-	return literalEscaper.Replace(schema) + "." + literalEscaper.Replace(table)
+func Literal(name tablename.Name) string {
+	return literalEscaper.Replace(name.Schema) + "." + literalEscaper.Replace(name.Table)
 }

@@ -3,6 +3,8 @@ package tablefilter
 import (
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // A flag at the start of a pattern, after any !, says how it treats letter case.
@@ -90,9 +92,9 @@ func (r *rule) protect() { r.fold = r.flag != exactCase }
 
 // CaseMiss returns the protective pattern that decides about a table only because
 // it ignores letter case without a flag, or "".
-func CaseMiss(f *Filter, schema, table string) string {
-	take, by := f.decide(schema, table, (*rule).matches)
-	asWritten, _ := f.decide(schema, table, func(r *rule, schema, table string) bool {
+func CaseMiss(f *Filter, name tablename.Name) string {
+	take, by := f.decide(name.Schema, name.Table, (*rule).matches)
+	asWritten, _ := f.decide(name.Schema, name.Table, func(r *rule, schema, table string) bool {
 		return r.matches(schema, table) && (r.flag != "" || r.schema.match(schema) && r.table.match(table))
 	})
 	if take == asWritten {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func fromFields(t *testing.T, patterns string) *Filter {
@@ -35,7 +37,7 @@ func TestLetterCaseFlags(t *testing.T) {
 		{"other.* !erp.löhne", false, ""},
 	} {
 		f := fromFields(t, c.patterns)
-		if takes, miss := f.Match("Erp", "Löhne"), CaseMiss(f, "Erp", "Löhne"); takes != c.takes || miss != c.miss {
+		if takes, miss := f.Match("Erp", "Löhne"), CaseMiss(f, tablename.Name{Schema: "Erp", Table: "Löhne"}); takes != c.takes || miss != c.miss {
 			t.Errorf("%s: takes %t, miss %q", c.patterns, takes, miss)
 		}
 		if c.takes && (!f.MatchSchema("Erp") || !f.MayTake(One("Erp", "Löhne")) || !slices.ContainsFunc(f.Ranges(), One("Erp", "Löhne").Meets)) {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func FuzzList(f *testing.F) {
@@ -11,7 +13,7 @@ func FuzzList(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		pattern := Literal("shop", strings.TrimSpace(name))
+		pattern := Literal(tablename.Name{Schema: "shop", Table: strings.TrimSpace(name)})
 		want := []string{pattern, "!shop.*", pattern}
 		if got := SplitList(JoinList(want...) + ", ,"); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)

@@ -3,17 +3,15 @@ package tablefilter
 import (
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
-
-// Names is a schema and a table for display. Either may have the wildcards * and ?, and nothing is escaped.
-type Names struct{ Schema, Table string }
-
-func (n Names) String() string { return n.Schema + "." + n.Table }
 
 // Narrow names the tables that a pattern has in common with all lists, without asking the source. For example,
 // *.outbox and the list shop.* have shop.outbox in common. The result may cover too many tables, but never
-// too few, however the source compares names. All patterns must be valid.
-func Narrow(pattern string, lists ...[]string) (names []Names) {
+// too few, however the source compares names. All patterns must be valid. The names are for display:
+// they may have the wildcards * and ?, and nothing is escaped.
+func Narrow(pattern string, lists ...[]string) (names []tablename.Name) {
 	own, err := New([]string{pattern})
 	if err != nil {
 		return nil
@@ -29,7 +27,7 @@ func Narrow(pattern string, lists ...[]string) (names []Names) {
 	for _, r := range ranges {
 		lowered := Range{schema: lower(r.schema), table: lower(r.table)}
 		excludes := func(f *Filter) bool { return !f.MayTake(r) && !f.Folded().MayTake(lowered) }
-		n := Names{display(r.schema), display(r.table)}
+		n := tablename.Name{Schema: display(r.schema), Table: display(r.table)}
 		if !slices.ContainsFunc(filters, excludes) && !slices.Contains(names, n) {
 			names = append(names, n)
 		}
@@ -38,12 +36,12 @@ func Narrow(pattern string, lists ...[]string) (names []Names) {
 }
 
 // Common names the tables that all lists select. It errs in the same direction as [Narrow].
-func Common(lists ...[]string) []Names { return Narrow(All, lists...) }
+func Common(lists ...[]string) []tablename.Name { return Narrow(All, lists...) }
 
-// HasWildcards reports whether a part of [Names] may stand for several names.
+// HasWildcards reports whether a part of a name from [Narrow] may stand for several names.
 func HasWildcards(part string) bool { return strings.ContainsAny(part, "*?") }
 
-// MayEqual reports whether two parts of [Names] may stand for the same name, in any letter case.
+// MayEqual reports whether two such parts may stand for the same name, in any letter case.
 func MayEqual(a, b string) bool {
 	if !HasWildcards(a) && !HasWildcards(b) {
 		return strings.EqualFold(a, b)

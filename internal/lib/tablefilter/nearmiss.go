@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/spelling"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Spelled returns the schema and the table that a pattern names. Each is empty if it has wildcards.
@@ -17,12 +18,12 @@ var withoutToolTables, _ = New(copyExclusions)
 
 // NearMiss reports whether a pattern may have been meant for a table: one of its two parts
 // matches, and the other is misspelled. The tables of a migration tool have similar names by design.
-func NearMiss(pattern, schema, table string) bool {
+func NearMiss(pattern string, name tablename.Name) bool {
 	r, _ := parse(pattern, false) // an invalid pattern matches nothing
 	ownSchema, ownTable := r.tables().Names()
-	wrongTable := r.lowerSchema.match(strings.ToLower(schema)) && ownTable != "" && spelling.Near(ownTable, table)
-	wrongSchema := r.lowerTable.match(strings.ToLower(table)) && ownSchema != "" && spelling.Near(ownSchema, schema)
-	return (wrongTable || wrongSchema) && withoutToolTables.Match(schema, table)
+	wrongTable := r.lowerSchema.match(strings.ToLower(name.Schema)) && ownTable != "" && spelling.Near(ownTable, name.Table)
+	wrongSchema := r.lowerTable.match(strings.ToLower(name.Table)) && ownSchema != "" && spelling.Near(ownSchema, name.Schema)
+	return (wrongTable || wrongSchema) && withoutToolTables.MatchName(name)
 }
 
 // Misplaced reports whether a pattern selects some tables of one database, of which a list includes

@@ -3,6 +3,8 @@ package tablefilter
 import (
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestNearMiss(t *testing.T) {
@@ -23,7 +25,7 @@ func TestNearMiss(t *testing.T) {
 	} {
 		for _, c := range cases {
 			schema, table, _ := strings.Cut(c[1], ".")
-			if NearMiss(c[0], schema, table) != want {
+			if NearMiss(c[0], tablename.Name{Schema: schema, Table: table}) != want {
 				t.Errorf("NearMiss(%s, %s) is not %t", c[0], c[1], want)
 			}
 		}

@@ -3,6 +3,8 @@ package tablefilter
 import (
 	"slices"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func TestOnlyExcludesWithoutHiding(t *testing.T) {
@@ -29,7 +31,7 @@ func TestOnlyExcludesWithoutHiding(t *testing.T) {
 
 func TestFamily(t *testing.T) {
 	for table, want := range map[string]string{"orders_2027_01": "tenant_*.orders_*", "wp_2_comments": "tenant_*.wp_*_comments", "s3": "tenant_*.s3"} {
-		if got := Family("tenant_7", table); got != want {
+		if got := Family(tablename.Name{Schema: "tenant_7", Table: table}); got != want {
 			t.Errorf("%s: got %s, want %s", table, got, want)
 		}
 	}

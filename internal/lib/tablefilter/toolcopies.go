@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // copyExclusions match the working tables of pt-online-schema-change and gh-ost. They
@@ -60,14 +62,14 @@ func NewCopies(sink, destination []string) Copies {
 }
 
 // Has reports whether a table is one of them.
-func (c Copies) Has(schema, table string, caseless bool) bool {
-	return c.written.For(caseless).Match(schema, table) && !c.extended.For(caseless).Match(schema, table)
+func (c Copies) Has(name tablename.Ref) bool {
+	return c.written.MatchRef(name) && !c.extended.MatchRef(name)
 }
 
 // CopyWarning describes a table that is left out as one of [Copies].
 const CopyWarning = "sink leaves out a table that is named like a migration tool's copy"
 
 // CopyFix goes with [CopyWarning].
-func CopyFix(schema, table string) string {
-	return fmt.Sprintf("if it is an ordinary table, add %q to the destination's tables, after the patterns for the others", Literal(schema, table))
+func CopyFix(name tablename.Name) string {
+	return fmt.Sprintf("if it is an ordinary table, add %q to the destination's tables, after the patterns for the others", Literal(name))
 }

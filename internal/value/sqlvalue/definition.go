@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // Table returns a compiled table for the definition that a DDL statement has. It
 // suits message keys, but cannot decode row images.
-func Table(schema, name string, caseless bool, d *event.Definition) (*event.Table, error) {
-	t := &event.Table{Schema: schema, Name: name, Caseless: caseless}
+func Table(table tablename.Ref, d *event.Definition) (*event.Table, error) {
+	t := event.TableOf(table)
 	for i := range d.Columns {
 		t.Columns = append(t.Columns, defined(&d.Columns[i]))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 	"github.com/binlogmq/binlogmq/test/testenv/sqlvalues"
@@ -176,7 +177,7 @@ func readTables(t *testing.T, s *testenv.Server, db string, tables []*conditionT
 		t.Fatal(err)
 	}
 	for _, table := range tables {
-		must(c.Sample(t.Context(), []connector.TableName{{Schema: db, Table: table.name}}, conditionRows, func(_ connector.TableName, e *event.Event, err error) error {
+		must(c.Sample(t.Context(), []tablename.Ref{{Schema: db, Table: table.name}}, conditionRows, func(_ tablename.Ref, e *event.Event, err error) error {
 			if err == nil {
 				keep("snapshot", e)
 			}
