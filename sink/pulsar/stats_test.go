@@ -42,6 +42,7 @@ func TestFailedAdminRequestIsNoAnswer(t *testing.T) {
 
 	status.Store(http.StatusServiceUnavailable)
 	h.applyQuota(limit(t), partition, p)
+	p.visitedAt = time.Now().Add(2 * holdRetry) // a visit would need a broker
 	status.Store(http.StatusOK)
 	if err := h.release(limit(t), partition, p, time.Now().Add(2*holdRetry)); err != nil || p.limit.Bytes != 50 {
 		t.Errorf("after a failed lookup of the quota, the limit is %d bytes: %v", p.limit.Bytes, err)
