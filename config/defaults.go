@@ -138,14 +138,14 @@ func (s *Sink) setDefaults() {
 		a.OnDrop = ""
 	}
 	def(&s.Definitions, new(s.supportsDefinitions()))
-	def(&s.Debezium.Schemas, new(!s.keyValue()))
+	def(&s.Debezium.Schemas, new(!s.UsesKeyValue()))
 	if s.Debezium.Skipped == "t" { // saved output settings omit the default
 		s.Debezium.Skipped = ""
 	}
 	omitDefaultLength(&s.Debezium.RowQueryMaxLength)
 	omitDefaultLength(&s.Maxwell.RowQueryMaxLength)
 	topic := "{schema}.{table}"
-	if s.followsDebezium() {
+	if s.FollowsDebezium() {
 		topic = s.Debezium.Prefix + "." + topic
 	}
 	s.setFormatDefaults()
@@ -197,7 +197,7 @@ func def[T comparable](p *T, v T) {
 
 // supportsDefinitions reports whether the sink's DDL messages can include table definitions.
 func (s *Sink) supportsDefinitions() bool {
-	return s.DDLTopic != "" && (s.Codec == "maxwell" || s.followsDebezium())
+	return s.DDLTopic != "" && (s.Codec == "maxwell" || s.FollowsDebezium())
 }
 
 func (s *Snapshot) setDefaults(localState bool) {

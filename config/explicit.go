@@ -3,18 +3,14 @@ package config
 // noteExplicitDefaults finds the keys that mean more if the file spells out their default value.
 // The marks are not keys themselves, so the digests that nodes compare stay the same.
 func (r *report) noteExplicitDefaults(c *Config) {
-	for i := range c.Destinations {
-		for j := range c.Destinations[i].Sinks {
-			s := &c.Destinations[i].Sinks[j]
-			key := indexKey(indexKey("destinations", i)+".sinks", j)
-			if s.Kafka != nil {
-				s.Kafka.explicitCompression = r.given(key + ".kafka.compression")
-			}
-			if s.Pulsar != nil {
-				s.Pulsar.explicitHoldBytes = r.given(key + ".pulsar.hold.bytes")
-			}
+	c.eachSink(func(key string, _ *Destination, s *Sink) {
+		if s.Kafka != nil {
+			s.Kafka.explicitCompression = r.given(key + ".kafka.compression")
 		}
-	}
+		if s.Pulsar != nil {
+			s.Pulsar.explicitHoldBytes = r.given(key + ".pulsar.hold.bytes")
+		}
+	})
 }
 
 // CompressesLargeMessages reports whether a Kafka sink compresses a message that would otherwise stop it.

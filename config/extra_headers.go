@@ -42,7 +42,7 @@ func (s *Sink) headersFromRows() map[string]string {
 			}
 		}
 	}
-	if u := s.Debezium.Unwrap; u != nil && s.followsDebezium() {
+	if u := s.Debezium.Unwrap; u != nil && s.FollowsDebezium() {
 		fields, _ := envelope.ParseAll(u.Headers, *u.HeaderPrefix) // checkFormat reports the error
 		for _, f := range fields {
 			keys[f.Name] = "debezium.unwrap.add.headers"

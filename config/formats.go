@@ -103,10 +103,14 @@ func (d Debezium) WithModes() Debezium {
 	return d
 }
 
-// followsDebezium reports whether messages have Debezium's structure, in JSON or Avro.
-func (s *Sink) followsDebezium() bool { return s.Codec == "debezium" || s.Codec == "avro" }
+// FollowsDebezium reports whether messages have Debezium's structure, in JSON or Avro.
+func (s *Sink) FollowsDebezium() bool { return s.Codec == "debezium" || s.Codec == "avro" }
 
-func (s *Sink) keyValue() bool { return s.Pulsar != nil && s.Pulsar.Schema == "key_value" }
+// Imitates reports whether compatibility names a tool, whose messages the sink then repeats.
+func (s *Sink) Imitates() bool { return s.Compatibility != CompatibleNone }
+
+// UsesKeyValue reports whether the sink publishes with Pulsar's KeyValue schema.
+func (s *Sink) UsesKeyValue() bool { return s.Pulsar != nil && s.Pulsar.Schema == "key_value" }
 
 func (s *Sink) setFormatDefaults() {
 	d := &s.Debezium
@@ -116,7 +120,7 @@ func (s *Sink) setFormatDefaults() {
 	def(&s.Avro.Layout, "envelope")
 	def(&d.KeyConverter, "json")
 	if u := d.Unwrap; u != nil {
-		if s.keyValue() {
+		if s.UsesKeyValue() {
 			def(&u.Deletes, "delete-to-tombstone") // a connector takes the text null for a row
 		}
 		def(&u.Deletes, "tombstone")
@@ -135,7 +139,7 @@ func (s *Sink) needsTombstones() bool {
 	switch {
 	case s.Codec == "flat":
 		return s.Flat.Deletes == "tombstone" || s.Mirror && s.Flat.Deletes == "flag"
-	case s.followsDebezium():
+	case s.FollowsDebezium():
 		return s.Debezium.Unwrap == nil || s.Debezium.Unwrap.Deletes == "rewrite-with-tombstone" || s.mirrorsUnwrappedDeletes()
 	}
 	return s.Mirror
@@ -145,7 +149,7 @@ func (s *Sink) needsTombstones() bool {
 // would keep for good. With compatibility, Debezium's behavior is the right one.
 func (s *Sink) mirrorsUnwrappedDeletes() bool {
 	u := s.Debezium.Unwrap
-	if u == nil || !s.followsDebezium() || !s.Mirror || s.Compatibility != CompatibleNone {
+	if u == nil || !s.FollowsDebezium() || !s.Mirror || s.Imitates() {
 		return false
 	}
 	isTextNull := u.Deletes == "tombstone" && s.Codec == "debezium"
@@ -187,7 +191,7 @@ func (s *Sink) AvroTypes() string {
 		return "declared"
 	case s.Avro.Types != "":
 		return s.Avro.Types
-	case s.Compatibility != CompatibleNone, s.implied.declaredTypes:
+	case s.Imitates(), s.implied.declaredTypes:
 		return "declared"
 	}
 	return "stable"
@@ -239,12 +243,12 @@ func (r *report) checkFormat(key string, s *Sink) {
 		"avro keys need codec: avro with a schema registry").withFix("use json or string")
 	r.require(!s.Debezium.TimestampDefaults || s.AutoRepair != nil && s.AutoRepair.AfterAlter, key+".debezium.timestamp_defaults",
 		"needs auto_repair.after_alter, or a copy's older rows would keep 1970 in a new column").withFix("set mirror: true, or auto_repair: {after_alter: true}")
-	r.require(s.Compatibility != CompatibleDebezium || s.followsDebezium(), key+".compatibility", "debezium needs codec: debezium or avro").withFix("remove the key")
+	r.require(s.Compatibility != CompatibleDebezium || s.FollowsDebezium(), key+".compatibility", "debezium needs codec: debezium or avro").withFix("remove the key")
 	r.require(s.Compatibility != CompatibleMaxwell || s.Codec == "maxwell", key+".compatibility", "maxwell needs codec: maxwell").withFix("remove the key")
 	if s.Codec == "avro" {
 		r.checkAvro(key, s)
 	}
-	if s.Debezium.PortableSchemas && s.followsDebezium() {
+	if s.Debezium.PortableSchemas && s.FollowsDebezium() {
 		r.checkPortableSchemas(key+".debezium.portable_schemas", s)
 	}
 }

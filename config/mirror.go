@@ -55,20 +55,15 @@ func (r *report) noteDeclinedLoads(c *Config) {
 
 // applyMirrors sets the defaults of mirror: true. It runs before the general defaults.
 func (r *report) applyMirrors(c *Config) {
-	for i := range c.Destinations {
-		d := &c.Destinations[i]
-		for j := range d.Sinks {
-			s := &d.Sinks[j]
-			key := indexKey(indexKey("destinations", i)+".sinks", j)
-			if s.Mirror && !s.mirror.applied {
-				r.applyMirror(key, d, s)
-			}
-			if d.Start == StartSnapshot && !s.Mirror && r.given(key+".mirror") {
-				s.mirror.declined = true
-			}
-			r.require(s.Mirror || s.EraseWithin <= 0, key+".erase_within", "needs a mirror").withFix("set mirror: true, or remove the key")
+	c.eachSink(func(key string, d *Destination, s *Sink) {
+		if s.Mirror && !s.mirror.applied {
+			r.applyMirror(key, d, s)
 		}
-	}
+		if d.Start == StartSnapshot && !s.Mirror && r.given(key+".mirror") {
+			s.mirror.declined = true
+		}
+		r.require(s.Mirror || s.EraseWithin <= 0, key+".erase_within", "needs a mirror").withFix("set mirror: true, or remove the key")
+	})
 }
 
 func (r *report) applyMirror(key string, d *Destination, s *Sink) {
@@ -112,7 +107,7 @@ func (r *report) requireKind(key string, s *Sink, d *Destination) {
 	onBroker := s.Kafka != nil || s.Pulsar != nil
 	setsMirror := s.Mirror || s.mirror.declined
 	setsRepairs := s.AutoRepair != nil || s.DisableAutoRepair
-	answered := setsMirror || setsRepairs || s.Compatibility != CompatibleNone
+	answered := setsMirror || setsRepairs || s.Imitates()
 	if d.Start != StartSnapshot || !onBroker || answered {
 		return
 	}
@@ -136,7 +131,7 @@ func (r *report) warnMirror(key string, s *Sink) {
 	if s.Codec == "flat" && s.Flat.Deletes == "drop" {
 		r.warn(key+".flat.deletes", message, dropsDeletes)
 	}
-	if u := s.Debezium.Unwrap; u != nil && s.followsDebezium() && u.Deletes == "drop" {
+	if u := s.Debezium.Unwrap; u != nil && s.FollowsDebezium() && u.Deletes == "drop" {
 		r.warn(key+".debezium.unwrap.delete.tombstone.handling.mode", message, dropsDeletes)
 	}
 }

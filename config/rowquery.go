@@ -7,7 +7,7 @@ const longestStatement = 1 << 30
 
 // RowQueryLength returns how many characters of the SQL behind a row the sink publishes, or 0 for none.
 func (s *Sink) RowQueryLength() int {
-	enabled, limit := s.followsDebezium() && s.Debezium.IncludeQuery, s.Debezium.RowQueryMaxLength
+	enabled, limit := s.FollowsDebezium() && s.Debezium.IncludeQuery, s.Debezium.RowQueryMaxLength
 	if s.Codec == "maxwell" {
 		enabled, limit = s.Maxwell.RowQuery, s.Maxwell.RowQueryMaxLength
 	}

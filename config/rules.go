@@ -185,7 +185,7 @@ func (s *Sink) setRuleDefaults() {
 		r := &s.Routes[i]
 		// Maxwell's keys name the table already.
 		def(&r.UniqueKeys, new(r.KeyField != "" || r.KeyValue != "" || s.Codec != "maxwell" && r.mergesTables(selections[r.Topic])))
-		if s.followsDebezium() {
+		if s.FollowsDebezium() {
 			def(&r.KeyField, debeziumKeyField)
 			def(&r.KeyValue, "{topic}")
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
@@ -40,13 +41,9 @@ func (r *report) checkSharedKeys(c *Config) {
 		return
 	}
 	var outputs []*keyedOutput
-	for i := range c.Destinations {
-		d := &c.Destinations[i]
-		for j := range d.Sinks {
-			key := indexKey(indexKey("destinations", i)+".sinks", j)
-			outputs = append(outputs, r.keyedOutputs(key, d, &d.Sinks[j])...)
-		}
-	}
+	c.eachSink(func(key string, d *Destination, s *Sink) {
+		outputs = append(outputs, r.keyedOutputs(key, d, s)...)
+	})
 	byLabel := groupByLabel(outputs)
 	for _, o := range outputs {
 		if o.accepted || r.full() {
@@ -83,7 +80,7 @@ func (o *keyedOutput) fix() string {
 		return "give each its own topic, for example with {destination}" + accept
 	case o.hasKeyField:
 		return "give each its own topic, or its own key_value or debezium.topic.prefix" + accept
-	case o.sink.followsDebezium():
+	case o.sink.FollowsDebezium():
 		return "give each its own topic, or its own debezium.topic.prefix and `unique_keys: true`" + accept
 	}
 	return "give each its own topic, for example with {destination}, or add `unique_keys: true`, which extends the keys" + accept
@@ -99,7 +96,7 @@ func (r *report) keyedOutputs(key string, d *Destination, s *Sink) (outputs []*k
 		unrouted = append(unrouted, "!"+o.Table)
 	}
 	add := func(key, pattern, topic string, keys *Route, declined bool) {
-		o := &keyedOutput{key: key, destination: d, sink: s, accepted: declined || s.Compatibility != CompatibleNone}
+		o := &keyedOutput{key: key, destination: d, sink: s, accepted: declined || s.Imitates()}
 		o.setTemplates(topic, keys)
 		o.lists = [][]string{d.Tables, tablefilter.AsWritten(s.Tables), slices.Clip(unrouted), {cmp.Or(pattern, tablefilter.All)}}
 		o.tables = sync.OnceValue(func() []tablename.Name { return tablefilter.Common(o.lists...) })
@@ -146,10 +143,10 @@ func (o *keyedOutput) setTemplates(topic string, keys *Route) {
 // collidesWith reports whether two outputs can give different rows the same topic and key.
 func (o *keyedOutput) collidesWith(other *keyedOutput) bool {
 	own, theirs := o.scope, other.scope
-	if o.sink == other.sink || !beginAlike(own, theirs) || !intersect(o.brokers, other.brokers) {
+	if o.sink == other.sink || !beginAlike(own, theirs) || !lists.Overlap(o.brokers, other.brokers) {
 		return false
 	}
-	sameServer := intersect(o.destination.Source.Address, other.destination.Source.Address)
+	sameServer := lists.Overlap(o.destination.Source.Address, other.destination.Source.Address)
 	inBoth := func(field string) bool { return strings.Contains(own, field) && strings.Contains(theirs, field) }
 	bySchema, byTable := inBoth("{schema}"), inBoth("{table}")
 	if bySchema && byTable && (sameServer || own != theirs) {
@@ -194,7 +191,3 @@ func beginAlike(a, b string) bool {
 }
 
 func isOneName(a, b string) bool { return a == b && !tablefilter.HasWildcards(a) }
-
-func intersect(a, b []string) bool {
-	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
-}

@@ -26,7 +26,7 @@ func (s *Sink) KeyRoute() *Route {
 		return nil
 	}
 	route := &Route{UniqueKeys: &unique, KeyField: sourceKeyField, KeyValue: sourceKeyValue, RenameSchemas: s.sharesSubjects()}
-	if s.followsDebezium() {
+	if s.FollowsDebezium() {
 		route.KeyField = debeziumKeyField
 		route.KeyValue = s.Debezium.Prefix + ".{schema}.{table}"
 	}
@@ -35,10 +35,10 @@ func (s *Sink) KeyRoute() *Route {
 
 // needsUniqueKeys returns the default of UniqueKeys. It needs the other defaults.
 func (s *Sink) needsUniqueKeys(captured []string) bool {
-	unwrapped := s.followsDebezium() && s.Debezium.Unwrap != nil
+	unwrapped := s.FollowsDebezium() && s.Debezium.Unwrap != nil
 	replacesRows := s.Codec == "flat" || unwrapped || *s.Tombstones
 	namesTables := s.Codec == "maxwell"
-	return s.Compatibility == CompatibleNone && s.hasRowKeys() && replacesRows && !namesTables && s.topicMergesTables(captured)
+	return !s.Imitates() && s.hasRowKeys() && replacesRows && !namesTables && s.topicMergesTables(captured)
 }
 
 func (s *Sink) hasRowKeys() bool { return s.Key == "primary_key" || len(s.KeyColumns) > 0 }

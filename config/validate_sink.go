@@ -41,7 +41,7 @@ func (r *report) checkSink(key string, s *Sink, d *Destination) {
 	r.checkTemplate(key+".topic", s.Topic, topicname.OfTable)
 	r.checkTemplate(key+".ddl_topic", s.DDLTopic, topicname.OfNone)
 	r.checkTemplate(key+".dead_letter_topic", s.DeadLetter, topicname.OfTable)
-	if s.followsDebezium() {
+	if s.FollowsDebezium() {
 		r.checkTimeFormats(key, s)
 		isDefault := s.Debezium.Prefix == d.Name // which has its own check
 		r.require(isDefault || debeziumPrefix.MatchString(s.Debezium.Prefix), key+".debezium.topic.prefix", "may contain only letters, digits, ., - and _")
@@ -161,7 +161,7 @@ func (r *report) checkPulsarSchema(key string, s *Sink) {
 	if schema == "bytes" {
 		return
 	}
-	if s.keyValue() {
+	if s.UsesKeyValue() {
 		r.checkKeyValue(field, s)
 	} else {
 		r.require(s.Codec != "avro" && s.Codec != "canal-protobuf", field, "%s needs a JSON codec, not %s", schema, s.Codec).withFix("remove the key")
@@ -173,10 +173,10 @@ func (r *report) checkPulsarSchema(key string, s *Sink) {
 }
 
 func (r *report) checkKeyValue(field string, s *Sink) {
-	r.require(s.Codec == "flat" || s.followsDebezium(), field, "key_value needs codec: flat, debezium or avro").withFix("choose one of them")
+	r.require(s.Codec == "flat" || s.FollowsDebezium(), field, "key_value needs codec: flat, debezium or avro").withFix("choose one of them")
 	r.require(s.Key != "table", field, "key_value needs JSON objects as keys").withFix("remove key: table")
 	r.require(s.DDLTopic != s.Topic, field, "key_value cannot describe rows and DDL in one topic").withFix("choose another ddl_topic")
-	if !s.followsDebezium() {
+	if !s.FollowsDebezium() {
 		return
 	}
 	d := &s.Debezium

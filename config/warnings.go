@@ -74,7 +74,7 @@ func (r *report) warnSink(key string, s *Sink) {
 		}
 	}
 	for _, codec := range []string{"canal-json", "canal-protobuf", "maxwell", "debezium", "flat", "avro"} {
-		if s.Codec != codec && (codec != "debezium" || !s.followsDebezium()) {
+		if s.Codec != codec && (codec != "debezium" || !s.FollowsDebezium()) {
 			unused(strings.ReplaceAll(codec, "-", "_"), "codec: "+codec)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -60,7 +61,7 @@ func (k *Key) Equal(o *Key) bool {
 
 // Follows reports whether k acts when the columns of a foreign key of its parent change.
 func (k *Key) Follows(above *Key) bool {
-	return k.OnUpdate != "" && slices.ContainsFunc(k.ParentColumns, func(c string) bool { return slices.Contains(above.Columns, c) })
+	return k.OnUpdate != "" && lists.Overlap(k.ParentColumns, above.Columns)
 }
 
 // Trigger has the parent keys that one rows event deleted or updated.

@@ -3,6 +3,7 @@ package foreignkey
 import (
 	"slices"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -100,8 +101,8 @@ func (g *Graph) Effects(parent tablename.Name, column string) (all []Effect) {
 					all = append(all, Effect{Table: next.table})
 				}
 				effect := &all[positions[next.table]]
-				if column != "" && key.OnUpdate == Cascade && !slices.Contains(effect.Columns, next.column) {
-					effect.Columns = append(effect.Columns, next.column)
+				if column != "" && key.OnUpdate == Cascade {
+					effect.Columns = lists.AppendNew(effect.Columns, next.column)
 				}
 				if !seen[next] {
 					seen[next], todo = true, append(todo, next)

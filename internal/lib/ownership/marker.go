@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 const (
@@ -37,10 +39,7 @@ func (m Claims) String() string {
 
 // Of returns the claim of a state, or nil.
 func (m Claims) Of(state string) *Claim {
-	if i := slices.IndexFunc(m, func(c Claim) bool { return c.State == state }); i >= 0 {
-		return &m[i]
-	}
-	return nil
+	return lists.Find(m, func(c Claim) bool { return c.State == state })
 }
 
 // replaces reports whether own takes the place of a claim in the marker.

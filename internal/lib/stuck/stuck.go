@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -70,7 +71,7 @@ func (m *Monitor) report(incident *Incident) (end func()) {
 	log.Error("pipeline is stuck", "error", incident.Err, "stacks", stacks.String())
 	return func() {
 		m.mu.Lock()
-		m.incidents = slices.DeleteFunc(m.incidents, func(other *Incident) bool { return other == incident })
+		m.incidents = lists.Delete(m.incidents, incident)
 		m.mu.Unlock()
 		log.Info("pipeline is no longer stuck")
 	}

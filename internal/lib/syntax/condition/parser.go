@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // parser is a recursive-descent parser whose rules return rendered SQL. The
@@ -75,7 +77,7 @@ func (p *parser) nested(rule func() string) string {
 
 // join separates the non-empty parts with spaces.
 func join(parts ...string) string {
-	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
+	return strings.Join(lists.Delete(parts, ""), " ")
 }
 
 func group(parts ...string) string { return "(" + join(parts...) + ")" }
