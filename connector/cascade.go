@@ -61,12 +61,11 @@ func (defs *definitions) reach(look *schemaSource) func(binlog.Write) (binlog.Re
 
 // UnloggedCascades returns the foreign keys whose actions may be missing from the binlog.
 func (c *Connector) UnloggedCascades(ctx context.Context) (*foreignkey.Graph, error) {
-	s, sv, err := c.servers.Connect(ctx)
+	s, sv, err := c.connectToCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
-	s.Timeout = source.CatalogTimeout
 	return c.defs.UnloggedCascades(ctx, s, sv, func(*source.SQLSession, cascade.Denial) {})
 }
 

@@ -22,12 +22,11 @@ func (c *Connector) FindCopies(ctx context.Context, h *schema.History) error {
 	if err := h.Load(ctx); err != nil {
 		return err
 	}
-	s, sv, err := c.servers.Connect(ctx)
+	s, sv, err := c.connectToCatalog(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	s.Timeout = source.CatalogTimeout
 	cat := c.defs.Catalog(ctx, s.Address, sv)
 	defer cat.Close()
 	captured := c.opt.tables(sv)
@@ -70,12 +69,11 @@ func (c *Connector) FindTemplates(ctx context.Context) {
 // findTemplates lets an open history know which excluded tables are empty. After a failure, they count as having rows.
 func (c *Connector) findTemplates(ctx context.Context, h *schema.History) {
 	err := h.FindEmpty(c.opt.History, func(wanted func(tablename.Name) bool) (empty []tablename.Name, end event.Position, err error) {
-		s, sv, err := c.servers.Connect(ctx)
+		s, sv, err := c.connectToCatalog(ctx)
 		if err != nil {
 			return nil, end, err
 		}
 		defer s.Close()
-		s.Timeout = source.CatalogTimeout
 		names, err := tableNames(ctx, s, sv)
 		if err != nil {
 			return nil, end, err

@@ -22,12 +22,11 @@ type Description struct {
 // Describe calls visit for each of the tables, which are grouped by database. It reads no
 // rows, and asks the source per database.
 func (c *Connector) Describe(ctx context.Context, tables []tablename.Ref, visit func(Description)) error {
-	s, sv, err := c.servers.Connect(ctx)
+	s, sv, err := c.connectToCatalog(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	s.Timeout = source.CatalogTimeout
 	if err := c.opt.History.Load(ctx); err != nil { // column rules need its lineage
 		return err
 	}

@@ -17,12 +17,11 @@ func (c *Connector) Missing(ctx context.Context, patterns []string) (absent map[
 	if err != nil {
 		return nil, err
 	}
-	s, sv, err := c.servers.Connect(ctx)
+	s, sv, err := c.connectToCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
-	s.Timeout = source.CatalogTimeout
 	all, err := s.TableNames(ctx)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
-	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
@@ -44,12 +43,11 @@ func (c *Connector) Sample(ctx context.Context, tables []tablename.Ref, limit in
 // describeAll is Sample without rows. It calls open for each table of which
 // information_schema may not show everything.
 func (c *Connector) describeAll(ctx context.Context, tables []tablename.Ref, visit func(tablename.Ref, *event.Event, error) error, open func(tablename.Ref) error) error {
-	s, sv, err := c.servers.Connect(ctx)
+	s, sv, err := c.connectToCatalog(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", tableread.ErrConnect, err)
 	}
 	defer s.Close()
-	s.Timeout = source.CatalogTimeout
 	privileges, err := s.ProvenPrivileges(ctx, sv)
 	if err != nil {
 		return err

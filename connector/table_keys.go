@@ -5,7 +5,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
-	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -20,12 +19,11 @@ type CapturedTable struct {
 
 // CapturedTables lists the captured tables that the account can see, by name.
 func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error) {
-	s, sv, err := c.servers.Connect(ctx)
+	s, sv, err := c.connectToCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
-	s.Timeout = source.CatalogTimeout
 	all, err := s.TableNames(ctx)
 	if err != nil {
 		return nil, err

@@ -97,13 +97,21 @@ func (c *Connector) MatchingViews(ctx context.Context, patterns []string) []stri
 	if len(patterns) == 0 {
 		return nil
 	}
-	s, sv, err := c.servers.Connect(ctx)
+	s, sv, err := c.connectToCatalog(ctx)
 	if err != nil {
 		return nil
 	}
 	defer s.Close()
-	s.Timeout = source.CatalogTimeout
 	return s.MatchingViews(ctx, sv, patterns)
+}
+
+// connectToCatalog opens a session whose queries may take as long as information_schema needs.
+func (c *Connector) connectToCatalog(ctx context.Context) (*source.SQLSession, *source.Server, error) {
+	s, sv, err := c.servers.Connect(ctx)
+	if err == nil {
+		s.Timeout = source.CatalogTimeout
+	}
+	return s, sv, err
 }
 
 // captured lists the captured tables that exist now and that the user may see.

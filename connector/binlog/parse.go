@@ -17,7 +17,6 @@ type FormatDescription struct {
 
 	checksum    byte
 	hasChecksum bool
-	postHeader  []byte
 }
 
 // ParseFormatDescription parses the body, which must still have its checksum.
@@ -46,7 +45,6 @@ func ParseFormatDescription(body []byte) (*FormatDescription, error) {
 			return nil, malformed("format description: checksum algorithm %d", f.checksum)
 		}
 	}
-	f.postHeader = rest
 	for i, got := range rest[:min(len(rest), len(postHeaderSizes)-1)] {
 		t := EventType(i + 1)
 		if want := postHeaderSizes[t]; want != 0 && got != want && got != 0 { // 0: the server does not write it
@@ -223,7 +221,6 @@ func (c *serial) fixed(dst []byte) {
 const (
 	mariaStandalone  = 0x01 // no COMMIT or XID follows
 	mariaGroupCommit = 0x02
-	mariaDDL         = 0x20
 	mariaPreparedXA  = 0x40
 	mariaCompletedXA = 0x80
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/sqllex"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // Account statements are withheld entirely (stmtAccount). Other statements may
@@ -157,7 +158,7 @@ func (r *redactor) is(t []byte, keywords ...string) bool {
 	if r.names {
 		s = strings.TrimLeft(s, "\"")
 	}
-	return slices.ContainsFunc(keywords, func(w string) bool { return strings.EqualFold(s, w) })
+	return lists.ContainsFold(keywords, s)
 }
 
 // gap copies white space or a comment. It empties a comment that hints at a secret.

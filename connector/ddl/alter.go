@@ -20,7 +20,7 @@ func (a *applier) alter() bool {
 		p.word("IF", "EXISTS")
 		n, ok := p.name(a.st.Schema)
 		if ok && p.word("AS") {
-			a.set(n, Unknown, nil, tablename.Name{})
+			a.setUnknown(n)
 		}
 		return ok
 	}
@@ -81,7 +81,7 @@ func (a *applier) alterTable() bool {
 		a.set(made, s, t, tablename.Name{})
 	}
 	if gone != (tablename.Name{}) {
-		a.set(gone, Absent, nil, tablename.Name{})
+		a.setAbsent(gone)
 	}
 	if to != n {
 		a.move(n, to)
@@ -93,19 +93,19 @@ func (a *applier) alterTable() bool {
 func (a *applier) edit(n tablename.Name, list [][]token) bool {
 	s, t := a.lookup(n)
 	if s != Known {
-		a.set(n, Unknown, nil, tablename.Name{})
+		a.setUnknown(n)
 		return true
 	}
 	if a.record != nil {
 		a.record(list)
 		return true
 	}
-	e := &editor{a: a, table: t.clone(), schema: n.Schema, innoDB: t.InnoDB}
+	e := &editor{applier: a, table: t.clone(), schema: n.Schema, innoDB: t.InnoDB}
 	if t.CharsetAssumed {
 		e.table.confirmColumnCharsets()
 	}
 	if t.Incomplete() && slices.ContainsFunc(list, conditional) || !e.alter(list) || !e.finish() {
-		a.set(n, Unknown, nil, tablename.Name{})
+		a.setUnknown(n)
 		return true
 	}
 	a.set(n, Known, e.table, tablename.Name{})

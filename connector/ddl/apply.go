@@ -49,7 +49,7 @@ func (a *applier) invalidateUndecodable(t []token) {
 	}
 	for _, n := range a.known.Names("") {
 		if !isASCII(n.Schema + n.Table) {
-			a.set(n, Unknown, nil, tablename.Name{})
+			a.setUnknown(n)
 		}
 	}
 	a.invalidateMentioned(t)
@@ -98,6 +98,10 @@ func (a *applier) set(n tablename.Name, s State, t *Table, from tablename.Name) 
 	a.changes = append(a.changes, c)
 }
 
+func (a *applier) setUnknown(n tablename.Name) { a.set(n, Unknown, nil, tablename.Name{}) }
+
+func (a *applier) setAbsent(n tablename.Name) { a.set(n, Absent, nil, tablename.Name{}) }
+
 // invalidateMentioned marks every table that the tokens mention as Unknown.
 func (a *applier) invalidateMentioned(t []token) {
 	words := map[string]bool{}
@@ -108,7 +112,7 @@ func (a *applier) invalidateMentioned(t []token) {
 	}
 	for _, n := range a.known.Names("") {
 		if words[strings.ToLower(n.Table)] && (words[strings.ToLower(n.Schema)] || strings.EqualFold(n.Schema, a.st.Schema)) {
-			a.set(n, Unknown, nil, tablename.Name{})
+			a.setUnknown(n)
 		}
 	}
 }
@@ -182,7 +186,7 @@ func (a *applier) drop() bool {
 				return false
 			}
 			if !temporary {
-				a.set(n, Absent, nil, tablename.Name{})
+				a.setAbsent(n)
 			}
 			if !p.sign(",") {
 				return true
@@ -195,7 +199,7 @@ func (a *applier) drop() bool {
 			return false
 		}
 		a.dropAll(name)
-		a.set(tablename.Name{Schema: name}, Absent, nil, tablename.Name{})
+		a.setAbsent(tablename.Name{Schema: name})
 		return true
 	}
 	p.oneOf("ONLINE", "OFFLINE")
@@ -258,8 +262,8 @@ func (a *applier) move(from, to tablename.Name) {
 	}
 	if there, _ := a.lookup(to); there == Known && from != to {
 		// Only a temporary table can take a name in use, and MariaDB does not flag that.
-		a.set(from, Unknown, nil, tablename.Name{})
-		a.set(to, Unknown, nil, tablename.Name{})
+		a.setUnknown(from)
+		a.setUnknown(to)
 		return
 	}
 	origin := from
@@ -267,7 +271,7 @@ func (a *applier) move(from, to tablename.Name) {
 		origin = a.changes[i].From
 	}
 	if from != to {
-		a.set(from, Absent, nil, tablename.Name{})
+		a.setAbsent(from)
 	}
 	a.set(to, s, t, origin)
 }

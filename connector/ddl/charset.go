@@ -74,15 +74,14 @@ func (t *Table) confirmColumnCharsets() {
 // if it is unknown. Recent MariaDB uses the table's database; other servers use
 // the session's.
 func (e *editor) convertDefault() string {
-	a := e.a
-	table, session := a.schemaCharset(e.schema), a.st.Charset
-	if a.st.Schema != "" {
-		session = a.schemaCharset(a.st.Schema)
+	table, session := e.schemaCharset(e.schema), e.st.Charset
+	if e.st.Schema != "" {
+		session = e.schemaCharset(e.st.Schema)
 	}
 	switch {
-	case table == session, a.srv.MariaDB && a.srv.Version >= 101100:
+	case table == session, e.srv.MariaDB && e.srv.Version >= 101100:
 		return table
-	case a.srv.MariaDB && a.srv.Version >= 100300:
+	case e.srv.MariaDB && e.srv.Version >= 100300:
 		return ""
 	}
 	return session

@@ -11,9 +11,9 @@ func (e *editor) alter(list [][]token) bool {
 	converted, given := "", ""
 	e.charge(len(list))
 	for _, c := range list {
-		p := e.a.p.over(c)
+		p := e.p.over(c)
 		if p.word("CONVERT", "TO") {
-			set, found := e.a.charsetOption(&p, "", e.convertDefault())
+			set, found := e.charsetOption(&p, "", e.convertDefault())
 			if !found || set == "" || !e.convert(set) {
 				return false
 			}
@@ -23,12 +23,13 @@ func (e *editor) alter(list [][]token) bool {
 		if !option(c) {
 			continue
 		}
-		if set, found := e.a.charsetOption(&p, "", e.a.schemaCharset(e.schema)); found {
+		if set, found := e.charsetOption(&p, "", e.schemaCharset(e.schema)); found {
 			e.table.Charset, e.table.MayCopySystemTable, given = set, false, set
 		}
-		if name := e.a.engine(c); name != "" {
+		if name := e.engine(c); name != "" {
 			was := e.table.InnoDB
-			if e.table.InnoDB = strings.EqualFold(name, "InnoDB"); was && !e.table.InnoDB && e.a.srv.MariaDB && slices.ContainsFunc(e.table.Columns, func(c Column) bool { return c.Octets > 767 }) {
+			e.table.InnoDB = strings.EqualFold(name, "InnoDB")
+			if was && !e.table.InnoDB && e.srv.MariaDB && slices.ContainsFunc(e.table.Columns, func(c Column) bool { return c.Octets > 767 }) {
 				return false // its unique keys may be too long for another engine
 			}
 		}
@@ -59,7 +60,7 @@ var options = []string{"DEFAULT", "CHARACTER", "CHARSET", "CHAR", "COLLATE", "CO
 // clause applies one clause.
 func (e *editor) clause(c []token) bool {
 	e.setAsideHidden()
-	p := e.a.p.over(c)
+	p := e.p.over(c)
 	switch {
 	case p.word("ADD"):
 		return e.addClause(&p)

@@ -26,7 +26,7 @@ func (a *applier) create() bool {
 		switch {
 		case exists && a.mayExist(n):
 		case p.word("AS"):
-			a.set(n, Unknown, nil, tablename.Name{})
+			a.setUnknown(n)
 		default:
 			a.set(n, Known, a.sequence(n), tablename.Name{})
 		}
@@ -61,7 +61,7 @@ func (a *applier) createTable(replace bool) bool {
 func (a *applier) mayExist(n tablename.Name) bool {
 	s, _ := a.lookup(n)
 	if s == Unknown {
-		a.set(n, Unknown, nil, tablename.Name{})
+		a.setUnknown(n)
 	}
 	return s != Absent
 }
@@ -124,7 +124,7 @@ func (a *applier) definition(n tablename.Name) (State, *Table) {
 // newTable adds the columns and keys of CREATE TABLE to a table that has its options.
 func (a *applier) newTable(n tablename.Name, t Table, elements []token, versioned bool) (State, *Table) {
 	t.Keys, t.Defaults = &Keys{}, DefaultsDeclared
-	e := &editor{a: a, table: &t, schema: n.Schema, assumes: t.CharsetAssumed}
+	e := &editor{applier: a, table: &t, schema: n.Schema, assumes: t.CharsetAssumed}
 	for _, c := range e.split(elements) {
 		if !e.element(c, false) {
 			return Unknown, nil

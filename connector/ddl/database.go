@@ -51,7 +51,7 @@ func (a *applier) alterDatabase() bool {
 		return true
 	}
 	if s, _ := a.lookup(n); s != Known { // Known would imply that all its tables are known
-		a.set(n, Unknown, nil, tablename.Name{})
+		a.setUnknown(n)
 		return true
 	}
 	a.set(n, Known, &Table{Charset: set}, tablename.Name{})
@@ -61,11 +61,11 @@ func (a *applier) alterDatabase() bool {
 func (a *applier) dropAll(schema string) {
 	schema = a.srv.Fold(tablename.Name{Schema: schema}).Schema
 	for _, n := range a.known.Names(schema) {
-		a.set(n, Absent, nil, tablename.Name{})
+		a.setAbsent(n)
 	}
 	for _, c := range slices.Clone(a.changes) {
 		if c.Name.Schema == schema && c.State != Absent {
-			a.set(c.Name, Absent, nil, tablename.Name{})
+			a.setAbsent(c.Name)
 		}
 	}
 }

@@ -152,7 +152,7 @@ func (c *Column) isBinary() bool {
 // defaultsAfterEdit returns the origin of a table's defaults after a statement.
 // MySQL 5.6 adds defaults of its own to primary keys.
 func (e *editor) defaultsAfterEdit() DefaultsOrigin {
-	switch srv := e.a.srv; {
+	switch srv := e.srv; {
 	case e.table.Defaults == "", !srv.MariaDB && srv.Version < 50700:
 		return ""
 	case len(e.fresh) > 0 || e.setsDefault:

@@ -8,7 +8,7 @@ import (
 
 // editor collects the clauses of one statement and applies them to a table.
 type editor struct {
-	a        *applier
+	*applier
 	table    *Table // without hidden columns while open is set
 	schema   string
 	rowTimes bool     // the statement declares its own system-versioning columns
@@ -34,7 +34,7 @@ type editor struct {
 // charge spends the budget for comparing n more clauses or key parts with all the others.
 func (e *editor) charge(n int) {
 	e.items += n
-	e.a.p.budget.spend(n * e.items)
+	e.p.budget.spend(n * e.items)
 }
 
 // split is like clauses, and charges for the result.
@@ -45,7 +45,7 @@ func (e *editor) split(t []token) [][]token {
 }
 
 func (e *editor) reader(t []token) *reader {
-	return &reader{p: e.a.p.over(t), srv: e.a.srv, mode: e.a.st.SQLMode, charset: e.table.Charset, connection: e.a.st.Connection, assumes: e.assumes}
+	return &reader{p: e.p.over(t), srv: e.srv, mode: e.st.SQLMode, charset: e.table.Charset, connection: e.st.Connection, assumes: e.assumes}
 }
 
 // setAsideHidden removes the hidden columns during an edit, because they always come last.
@@ -64,7 +64,7 @@ func (e *editor) setAsideHidden() {
 		}
 	}
 	e.table.Columns = kept
-	e.gipk = !e.a.srv.MariaDB && e.a.srv.Version >= 80030 && len(kept) > 0 && generatedKey(&kept[0]) && len(e.oldPrimaryKey()) == 1
+	e.gipk = !e.srv.MariaDB && e.srv.Version >= 80030 && len(kept) > 0 && generatedKey(&kept[0]) && len(e.oldPrimaryKey()) == 1
 }
 
 // generatedKey reports whether a first column is the generated invisible primary key of a table that has no other.
@@ -131,7 +131,7 @@ func (e *editor) finish() bool {
 	e.table.Columns = append(list, e.hidden...)
 	e.table.Keys, e.table.Defaults = e.newKeys(), e.defaultsAfterEdit()
 	e.open = false
-	return !e.a.srv.MariaDB || e.hashLongKeys()
+	return !e.srv.MariaDB || e.hashLongKeys()
 }
 
 // replacement returns the index in fresh of a column's new definition, or -1.
@@ -261,7 +261,7 @@ func (e *editor) keepGeneratedKeyFirst(list []Column) bool {
 	if at <= 0 {
 		return true
 	}
-	partitions := slices.ContainsFunc(e.a.p.t, func(t token) bool { return t.is("PARTITION") || t.is("PARTITIONING") })
+	partitions := slices.ContainsFunc(e.p.t, func(t token) bool { return t.is("PARTITION") || t.is("PARTITIONING") })
 	if !key.AutoIncrement || !e.innoDB || !e.table.InnoDB || partitions || e.dropPK || e.assignsName(key.Name) {
 		return false
 	}

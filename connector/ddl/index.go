@@ -8,7 +8,7 @@ import (
 
 // key reads the definition of an index or constraint. key is false when the tokens define none.
 func (e *editor) key(c []token) (key, ok bool) {
-	p := e.a.p.over(c)
+	p := e.p.over(c)
 	constraint := p.word("CONSTRAINT")
 	name := ""
 	if constraint && !slices.ContainsFunc([]string{"PRIMARY", "UNIQUE", "FOREIGN", "CHECK"}, p.at(0).is) {
@@ -103,7 +103,7 @@ func (e *editor) secondaryIndex(p *parser, name string, unique bool) bool {
 	if !e.index(name, parts, unique) {
 		return false
 	}
-	if added := e.indexes.added; unique && hash && e.a.srv.MariaDB && len(added) > 0 {
+	if added := e.indexes.added; unique && hash && e.srv.MariaDB && len(added) > 0 {
 		added[len(added)-1].Hash = true
 	}
 	return true
@@ -117,7 +117,7 @@ func (e *editor) index(name string, parts []token, unique bool) bool {
 			return false
 		}
 		if part[0].kind == sign && part[0].s == "(" {
-			if e.a.srv.MariaDB {
+			if e.srv.MariaDB {
 				return false
 			}
 			if name == "" {
@@ -138,7 +138,7 @@ func HiddenName(index string, part int) string {
 // functionalIndexName returns MySQL's default name for a functional index.
 func (e *editor) functionalIndexName() string {
 	for i := 1; ; i++ {
-		e.a.p.budget.spend(len(e.hidden))
+		e.p.budget.spend(len(e.hidden))
 		name := "functional_index"
 		if i > 1 {
 			name = fmt.Sprintf("functional_index_%d", i)

@@ -118,7 +118,7 @@ type indexEdits struct {
 func (e *editor) addIndex(name string, parts []token, unique bool) {
 	x, k := &e.indexes, UniqueKey{Name: name}
 	for _, part := range e.split(parts) {
-		p := e.a.p.over(part)
+		p := e.p.over(part)
 		column, ok := p.ident()
 		unique = unique && ok
 		var prefix uint64
@@ -180,7 +180,7 @@ func (e *editor) newKeys() *Keys {
 		if k.Name == "" {
 			k.Name, k.Unsure = name, keys.mayHave(name)
 			for i := 2; !k.Unsure && keys.has(k.Name); i++ {
-				e.a.p.budget.spend(len(keys.Unique))
+				e.p.budget.spend(len(keys.Unique))
 				k.Name = fmt.Sprintf("%s_%d", name, i)
 			}
 		}

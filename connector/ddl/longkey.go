@@ -26,7 +26,7 @@ func (e *editor) hashLongKeys() bool {
 		return false
 	}
 	limit := uint64(shortestKeyLimit)
-	if t.InnoDB && e.a.srv.LongKeys {
+	if t.InnoDB && e.srv.LongKeys {
 		limit = longestKeyLimit
 	}
 	for _, k := range e.indexes.added {

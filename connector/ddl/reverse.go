@@ -42,7 +42,7 @@ func reverse(st *Statement, srv Server, n tablename.Name, partial bool) (after t
 	if st.Temporary && list != nil {
 		return n, nil // the statement may have altered a temporary table instead
 	}
-	r := &reversal{a: a, table: &Table{Charset: "binary"}}
+	r := &reversal{applier: a, table: &Table{Charset: "binary"}}
 	reversible := a.p.budget.within(func() bool {
 		r.charge(len(list))
 		return !slices.ContainsFunc(list, func(c []token) bool { return !r.read(c) && !(partial && r.readRedefinition(c)) })
@@ -60,7 +60,7 @@ func AddedColumns(st *Statement, srv Server) (names []string) {
 	a := &applier{st: st, srv: srv, known: onlyTable(n)}
 	a.record = func(list [][]token) {
 		for _, clause := range list {
-			e := &editor{a: a, table: &Table{Charset: "binary"}}
+			e := &editor{applier: a, table: &Table{Charset: "binary"}}
 			if len(clause) > 0 && clause[0].is("ADD") && !conditional(clause) && e.clause(clause) {
 				for i := range e.fresh {
 					names = append(names, e.fresh[i].Name)
@@ -104,7 +104,7 @@ type reversal struct {
 
 // read records a clause and reports whether it is reversible.
 func (r *reversal) read(c []token) bool {
-	p := r.a.p.over(c)
+	p := r.p.over(c)
 	switch {
 	case p.done():
 		return true
@@ -131,15 +131,15 @@ func (r *reversal) read(c []token) bool {
 		p.column()
 		return p.word("SET", "DEFAULT") || p.word("DROP", "DEFAULT")
 	}
-	_, found := r.a.charsetOption(&p, "", "")
-	r.setsCharset, r.setsEngine = r.setsCharset || found, r.setsEngine || r.a.engine(c) != ""
+	_, found := r.charsetOption(&p, "", "")
+	r.setsCharset, r.setsEngine = r.setsCharset || found, r.setsEngine || r.engine(c) != ""
 	return option(c) && !slices.ContainsFunc(c, func(t token) bool { return t.is("VERSIONING") }) && r.clause(c)
 }
 
 // readRedefinition records a clause, and reports whether it only redefines
 // columns in place.
 func (r *reversal) readRedefinition(c []token) bool {
-	p := r.a.p.over(c)
+	p := r.p.over(c)
 	if p.word("CONVERT", "TO") {
 		r.converts, r.setsCharset = true, true
 		return true

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -75,7 +76,7 @@ func (t trail) inOrigin(s *step) trail {
 }
 
 func (t trail) isAmong(columns []string) bool {
-	return slices.ContainsFunc(columns, func(name string) bool { return strings.EqualFold(name, t.column) })
+	return lists.ContainsFold(columns, t.column)
 }
 
 // after returns the trail after a statement has renamed columns.

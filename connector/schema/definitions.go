@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -136,7 +137,8 @@ func (d *definitions) dropVersions(n tablename.Name, drop func(i int, v *version
 			continue
 		}
 		p := v.place()
-		if d.places[p] = slices.DeleteFunc(d.places[p], func(x *version) bool { return x == v }); len(d.places[p]) == 0 {
+		d.places[p] = lists.Delete(d.places[p], v)
+		if len(d.places[p]) == 0 {
 			delete(d.places, p)
 		}
 	}

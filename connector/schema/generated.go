@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -86,7 +87,7 @@ func (h *History) ShowGenerated(n tablename.Name, columns ddl.Generated) {
 // show reports whether anything was new. l.mu is held.
 func (l *lineage) show(n tablename.Name, columns ddl.Generated) (changed bool) {
 	for column, inputs := range columns {
-		if known := l.shown.tables[n]; !containsAll(known[column], inputs) {
+		if known := l.shown.tables[n]; !lists.ContainsAll(known[column], inputs) {
 			l.shown.tables[n] = withInputs(known, column, inputs)
 			l.shown.text = nil
 			changed = true
@@ -96,7 +97,7 @@ func (l *lineage) show(n tablename.Name, columns ddl.Generated) (changed bool) {
 			if !s.defines(column) && !s.defines(ddl.ColumnOf(column)) {
 				continue
 			}
-			if !containsAll(s.Generated[column], inputs) {
+			if !lists.ContainsAll(s.Generated[column], inputs) {
 				s.Generated = withInputs(s.Generated, column, inputs)
 				l.forgetText()
 				changed = true
@@ -116,10 +117,6 @@ func withInputs(known ddl.Generated, column string, inputs []string) ddl.Generat
 
 func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
-}
-
-func containsAll(list, items []string) bool {
-	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
 }
 
 // GeneratedListed reports whether [History.SetGeneratedListed] was ever called. The history must be loaded.
@@ -173,7 +170,7 @@ func (l *lineage) changesInputs(s, after *step) bool {
 	w := newInputWalk(l, false, true)
 	for key, inputs := range s.Generated {
 		// Applications repeat CREATE TABLE IF NOT EXISTS.
-		if !s.Unsure || !containsAll(w.back(s.To, ddl.ColumnOf(key), indexOf(after)+1), inputs) {
+		if !s.Unsure || !lists.ContainsAll(w.back(s.To, ddl.ColumnOf(key), indexOf(after)+1), inputs) {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -48,9 +49,7 @@ func (t tableLineage) SuspectedBy() []string {
 // withSuspects adds the marked tables to a list of names. l.mu is held.
 func (l *lineage) withSuspects(names []tablename.Name) []tablename.Name {
 	for n := range l.suspects {
-		if !slices.Contains(names, n) {
-			names = append(names, n)
-		}
+		names = lists.AppendNew(names, n)
 	}
 	return names
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -243,7 +244,7 @@ func (x *tableIndex) remove(n tablename.Name) {
 	c.byTable = slices.Delete(c.byTable, i, i+1)
 	if len(c.bySchema) == 0 {
 		delete(x.classes, c.classKey)
-		x.byColumn[c.column] = slices.DeleteFunc(x.byColumn[c.column], func(other *tableClass) bool { return other == c })
+		x.byColumn[c.column] = lists.Delete(x.byColumn[c.column], c)
 		if len(x.byColumn[c.column]) == 0 {
 			delete(x.byColumn, c.column)
 		}

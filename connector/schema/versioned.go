@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -54,8 +55,8 @@ func endColumn(t *event.Table, joined bool) int {
 // presentRows has the table's events show its present rows.
 func presentRows(t *event.Table, end int) {
 	t.RowEnd = end + 1
-	t.Key = slices.DeleteFunc(slices.Clone(t.Key), func(k int) bool { return k == end })
-	t.UniqueKey = slices.DeleteFunc(t.UniqueKey, func(k int) bool { return k == end })
+	t.Key = lists.Without(t.Key, end)
+	t.UniqueKey = lists.Delete(t.UniqueKey, end)
 }
 
 // useDeclaredPeriod makes the events of a system-versioned table show its current

@@ -94,8 +94,7 @@ func (l *Log) Import(ctx context.Context, docs []Document, oldest int64) error {
 		}
 		s := v.state
 		s.Base = 0 // numbers begin again below it
-		_, err := l.save(ctx, v, s, v.chunks)
-		return err
+		return l.saveState(ctx, v, s)
 	}
 	next := t.state
 	if len(t.chunks) == 0 {

@@ -354,6 +354,12 @@ func (l *Log) save(ctx context.Context, v *view, s state, chunks []entry) (*view
 	return next, nil
 }
 
+// saveState is save for a change that keeps the chunks.
+func (l *Log) saveState(ctx context.Context, v *view, s state) error {
+	_, err := l.save(ctx, v, s, v.chunks)
+	return err
+}
+
 func (l *Log) setView(v *view) {
 	l.view.Store(v)
 	if changed := l.changed.Swap(nil); changed != nil {

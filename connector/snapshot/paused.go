@@ -30,8 +30,7 @@ func (l *Log) Switch(ctx context.Context, from, to string, failing bool) error {
 		if size := jsonSize(s.Paused); size > maxPausedBytes && size > jsonSize(v.Paused) {
 			return ErrQueueFull
 		}
-		_, err := l.save(ctx, v, s, v.chunks)
-		return err
+		return l.saveState(ctx, v, s)
 	})
 }
 

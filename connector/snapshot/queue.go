@@ -32,8 +32,7 @@ func (l *Log) Order(ctx context.Context, r Request) error {
 		}
 		s := v.state
 		s.Queue = append(slices.Clone(s.Queue), r)
-		_, err := l.save(ctx, v, s, v.chunks)
-		return err
+		return l.saveState(ctx, v, s)
 	})
 }
 
@@ -106,8 +105,7 @@ func (l *Log) end(ctx context.Context, v *view, which func(*Request) bool, cance
 	}
 	s.forget(v.chunks)
 	l.buffer = nil
-	_, err := l.save(ctx, v, s, v.chunks)
-	return err
+	return l.saveState(ctx, v, s)
 }
 
 // forget trims what only dropped chunks needed. An ended request with retained
@@ -220,7 +218,6 @@ func (l *Log) Advance(ctx context.Context, p Progress) error {
 		s := v.state
 		p.Step = s.Progress.Step + 1
 		s.Progress = p
-		_, err := l.save(ctx, v, s, v.chunks)
-		return err
+		return l.saveState(ctx, v, s)
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 const (
@@ -51,8 +53,7 @@ func (l *Log) Again(ctx context.Context, id string, tables []SavedName, all bool
 		case v.lastOf(id) != 0 && recorded <= maxAgain:
 			s.Rescans = append(slices.Clone(s.Rescans), rescan{Request: id, Before: v.next(), Tables: tables})
 		}
-		_, err := l.save(ctx, v, s, v.chunks)
-		return err
+		return l.saveState(ctx, v, s)
 	})
 }
 
@@ -60,9 +61,7 @@ func (l *Log) Again(ctx context.Context, id string, tables []SavedName, all bool
 func (p *Progress) add(tables []SavedName) {
 	p.Again = slices.Clone(p.Again)
 	for _, t := range tables {
-		if !slices.Contains(p.Again, t) {
-			p.Again = append(p.Again, t)
-		}
+		p.Again = lists.AppendNew(p.Again, t)
 		// The server may ignore case. If it does not, the other table restarts too.
 		matches := func(o SavedName) bool {
 			return strings.EqualFold(o.Schema, t.Schema) && strings.EqualFold(o.Table, t.Table)

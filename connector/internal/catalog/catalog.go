@@ -181,7 +181,7 @@ func (k *Catalog) awaitDDL(s *source.SQLSession, names map[tablename.Name]bool) 
 		return retry.Sleep(k.ctx, settle)
 	}
 	for n := range names {
-		_, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+n.Quoted())
+		_, err := s.QueryLocking(k.ctx, showCreateTable(n))
 		switch code := source.ErrorCode(err); {
 		case err == nil, code == mysql.ER_NO_SUCH_TABLE:
 		case code == 0:
@@ -313,6 +313,13 @@ func (k *Catalog) Each(s *source.SQLSession, tables []tablename.Name, visit func
 	return nil
 }
 
+// tableBatch completes the definitions of some tables, with one query for all where that is possible.
+type tableBatch struct {
+	*Catalog
+	session *source.SQLSession
+	tables  map[tablename.Name]*ddl.Table
+}
+
 // readTables adds tables to set. in is the SQL condition that follows the schema
 // column. With orderAll, unique keys are ordered even if there is a primary key.
 func (k *Catalog) readTables(s *source.SQLSession, in string, orderAll bool, set *definitionSet) error {
@@ -336,19 +343,20 @@ func (k *Catalog) readTables(s *source.SQLSession, in string, orderAll bool, set
 	if len(tables) == 0 {
 		return nil
 	}
-	if err := k.readColumns(s, where, tables); err != nil {
+	batch := &tableBatch{k, s, tables}
+	if err := batch.readColumns(where); err != nil {
 		return err
 	}
 	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80000 {
-		if err := k.correctTimestampDefaults(s, tables, set.allDefaults || len(tables) == 1); err != nil {
+		if err := batch.correctTimestampDefaults(set.allDefaults || len(tables) == 1); err != nil {
 			return err
 		}
 	}
-	if err := k.readIndexes(s, where, tables, memory); err != nil {
+	if err := batch.readIndexes(where, memory); err != nil {
 		return err
 	}
 	if k.sv.MariaDB {
-		if err := k.markJSONColumns(s, " WHERE CONSTRAINT_SCHEMA "+in, tables); err != nil {
+		if err := batch.markJSONColumns(" WHERE CONSTRAINT_SCHEMA " + in); err != nil {
 			return err
 		}
 	}
@@ -362,7 +370,7 @@ func (k *Catalog) readTables(s *source.SQLSession, in string, orderAll bool, set
 			unordered = append(unordered, n)
 		}
 	}
-	if err := k.orderKeys(s, unordered, tables); err != nil {
+	if err := batch.orderKeys(unordered); err != nil {
 		return err
 	}
 	for n, t := range tables {

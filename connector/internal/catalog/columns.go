@@ -27,12 +27,12 @@ func GenerationExpression(sv *source.Server) string {
 	return "''"
 }
 
-func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[tablename.Name]*ddl.Table) error {
-	partial, err := k.columnGranted(s, tables)
+func (k *tableBatch) readColumns(where string) error {
+	partial, err := k.columnGranted()
 	if err != nil {
 		return err
 	}
-	r, err := s.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME, CHARACTER_OCTET_LENGTH, NUMERIC_PRECISION, NUMERIC_SCALE,"+
+	r, err := k.session.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME, CHARACTER_OCTET_LENGTH, NUMERIC_PRECISION, NUMERIC_SCALE,"+
 		" DATETIME_PRECISION, IS_NULLABLE, EXTRA, "+GenerationExpression(k.sv)+", ORDINAL_POSITION, COLUMN_DEFAULT, COLUMN_DEFAULT IS NOT NULL"+
 		" FROM information_schema.COLUMNS"+where+" ORDER BY TABLE_SCHEMA, TABLE_NAME, ORDINAL_POSITION")
 	if err != nil {
@@ -42,7 +42,7 @@ func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[tab
 	shown := map[*ddl.Table][]ddl.ShownColumn{}
 	for i := range r.Rows() {
 		n := r.TableName(i)
-		t := tables[n]
+		t := k.tables[n]
 		if t == nil {
 			continue
 		}
@@ -77,22 +77,22 @@ func (k *Catalog) readColumns(s *source.SQLSession, where string, tables map[tab
 		t.Columns = append(t.Columns, c)
 		shown[t] = append(shown[t], ddl.ShownColumn{Name: c.Name, Generation: r.Owned(i, 12), Default: r.Owned(i, 14), Extra: r.Text(i, 11)})
 	}
-	for n, t := range tables {
+	for n, t := range k.tables {
 		if columns := ddl.ShownGenerated(shown[t], k.sv.Dialect()); len(columns) > 0 {
 			k.opt.OnGenerated(k.sv.Dialect().Fold(n), columns)
 		}
 	}
 	for n := range partial {
-		if t := tables[n]; len(t.Columns) > 0 {
+		if t := k.tables[n]; len(t.Columns) > 0 {
 			t.MarkIncomplete()
 		}
 	}
-	return k.resolveAmbiguities(s, doubts, tables)
+	return k.resolveAmbiguities(doubts)
 }
 
 // markJSONColumns marks MariaDB's JSON columns, which are LONGTEXT with a json_valid check.
-func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map[tablename.Name]*ddl.Table) error {
-	r, err := s.Query(k.ctx, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS"+where)
+func (k *tableBatch) markJSONColumns(where string) error {
+	r, err := k.session.Query(k.ctx, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS"+where)
 	if err != nil {
 		if source.ErrorCode(err) == mysql.ER_UNKNOWN_TABLE || source.Refused(err) {
 			return nil // before 10.2 there are no checks
@@ -102,7 +102,7 @@ func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map
 	renamed := map[tablename.Name]bool{}
 	for i := range r.Rows() {
 		n, name, check := r.TableName(i), r.Text(i, 2), r.Text(i, 3)
-		t := tables[n]
+		t := k.tables[n]
 		if t == nil {
 			continue
 		}
@@ -116,8 +116,8 @@ func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map
 			}
 		}
 	}
-	return k.showCreate(s, slices.Collect(maps.Keys(renamed)), func(n tablename.Name, statement string) {
-		t := tables[n]
+	return k.showCreate(slices.Collect(maps.Keys(renamed)), func(n tablename.Name, statement string) {
+		t := k.tables[n]
 		for line := range strings.SplitSeq(statement, "\n") {
 			for j := range t.Columns {
 				c := &t.Columns[j]
@@ -132,9 +132,9 @@ func (k *Catalog) markJSONColumns(s *source.SQLSession, where string, tables map
 func showCreateTable(n tablename.Name) string { return "SHOW CREATE TABLE " + n.Quoted() }
 
 // showCreate calls visit with each table's CREATE TABLE, or "" if it is dropped or access is denied.
-func (k *Catalog) showCreate(s *source.SQLSession, tables []tablename.Name, visit func(n tablename.Name, statement string)) error {
+func (k *tableBatch) showCreate(tables []tablename.Name, visit func(n tablename.Name, statement string)) error {
 	var failure error
-	err := s.QueryTables(k.ctx, tables, showCreateTable, func(n tablename.Name, r source.Result, err error) {
+	err := k.session.QueryTables(k.ctx, tables, showCreateTable, func(n tablename.Name, r source.Result, err error) {
 		switch {
 		case tableread.Transient(err) && !source.Refused(err): // a retry may succeed
 			failure = cmp.Or(failure, fmt.Errorf("reading the definition of %s: %w", n, err))
@@ -150,9 +150,9 @@ func (k *Catalog) showCreate(s *source.SQLSession, tables []tablename.Name, visi
 // correctTimestampDefaults replaces the constant TIMESTAMP defaults, which MySQL 8 shows in
 // the time zone of the session that declared them. That opens each table, so unless now is
 // set, it leaves them to a later lookup.
-func (k *Catalog) correctTimestampDefaults(s *source.SQLSession, tables map[tablename.Name]*ddl.Table, now bool) error {
+func (k *tableBatch) correctTimestampDefaults(now bool) error {
 	columns := map[tablename.Name][]*ddl.Column{}
-	for n, t := range tables {
+	for n, t := range k.tables {
 		for i := range t.Columns {
 			switch c := &t.Columns[i]; {
 			case c.DataType != "timestamp" || c.Default.Kind != ddl.DefaultText || strings.HasPrefix(c.Default.Text, "0000"):
@@ -164,7 +164,7 @@ func (k *Catalog) correctTimestampDefaults(s *source.SQLSession, tables map[tabl
 			}
 		}
 	}
-	return k.showCreate(s, slices.Collect(maps.Keys(columns)), func(n tablename.Name, statement string) {
+	return k.showCreate(slices.Collect(maps.Keys(columns)), func(n tablename.Name, statement string) {
 		for _, c := range columns[n] {
 			_, definition, _ := strings.Cut(statement, "\n  "+tablename.Quote(c.Name)+" timestamp")
 			_, literal, found := strings.Cut(definition, " DEFAULT '")
@@ -181,15 +181,15 @@ func jsonCheck(c *ddl.Column) string { return "json_valid(" + tablename.Quote(c.
 
 // columnGranted returns the tables with column rules on which the account may
 // have only column-level grants.
-func (k *Catalog) columnGranted(s *source.SQLSession, tables map[tablename.Name]*ddl.Table) (_ map[tablename.Name]bool, err error) {
+func (k *tableBatch) columnGranted() (_ map[tablename.Name]bool, err error) {
 	var privileges *source.Privileges
 	partial := map[tablename.Name]bool{}
-	for n := range tables {
+	for n := range k.tables {
 		if !k.opt.Narrowed(n) {
 			continue
 		}
 		if privileges == nil {
-			if privileges, err = s.Privileges(k.ctx, k.sv); err != nil {
+			if privileges, err = k.session.Privileges(k.ctx, k.sv); err != nil {
 				return nil, err
 			}
 		}

@@ -52,14 +52,14 @@ type ambiguity struct {
 
 // resolveAmbiguities asks the server for ENUM and SET values that information_schema
 // may have garbled, and warns about those that stay ambiguous.
-func (k *Catalog) resolveAmbiguities(s *source.SQLSession, doubts []ambiguity, tables map[tablename.Name]*ddl.Table) error {
+func (k *tableBatch) resolveAmbiguities(doubts []ambiguity) error {
 	for i := range doubts {
 		d := &doubts[i]
-		c := &tables[d.table].Columns[d.column]
-		if err := k.resolve(s, d, c); err != nil {
+		c := &k.tables[d.table].Columns[d.column]
+		if err := k.resolve(d, c); err != nil {
 			return err
 		}
-		if err := k.sampleValues(s, d, c); err != nil {
+		if err := k.sampleValues(d, c); err != nil {
 			return err
 		}
 		if len(d.indexes) > 0 {
@@ -72,12 +72,12 @@ func (k *Catalog) resolveAmbiguities(s *source.SQLSession, doubts []ambiguity, t
 // resolve replaces ambiguous values with the real ones, and leaves in d those
 // that the server does not reveal. A recursive CTE casts numbers to the column's
 // type, so no row needs to hold the value.
-func (k *Catalog) resolve(s *source.SQLSession, d *ambiguity, c *ddl.Column) error {
+func (k *tableBatch) resolve(d *ambiguity, c *ddl.Column) error {
 	name, shown := tablename.Quote(c.Name), "HEX(CONVERT(l USING utf8mb4))"
 	if ofBytes(c) {
 		shown = "HEX(l)"
 	}
-	if _, err := s.Query(k.ctx, "USE "+tablename.Quote(d.table.Schema)); err != nil && source.ErrorCode(err) == 0 { // some servers take no such query without a database
+	if _, err := k.session.Query(k.ctx, "USE "+tablename.Quote(d.table.Schema)); err != nil && source.ErrorCode(err) == 0 { // some servers take no such query without a database
 		return err
 	}
 	for part := range slices.Chunk(slices.Clone(d.indexes), 500) {
@@ -89,7 +89,7 @@ func (k *Catalog) resolve(s *source.SQLSession, d *ambiguity, c *ddl.Column) err
 			}
 			numbers[i] = fmt.Sprintf("SELECT %d i,CAST(%d AS UNSIGNED) n", at+1, stored) // else a DECIMAL, which has no room for the last of 64
 		}
-		r, err := s.QueryLocking(k.ctx, fmt.Sprintf("WITH RECURSIVE r(i,l) AS (SELECT 0,t.%s FROM (SELECT 1) d LEFT JOIN %s.%s t ON FALSE UNION ALL SELECT k.i,k.n FROM r JOIN (%s) k ON r.i=0) SELECT i,%s FROM r WHERE i>0",
+		r, err := k.session.QueryLocking(k.ctx, fmt.Sprintf("WITH RECURSIVE r(i,l) AS (SELECT 0,t.%s FROM (SELECT 1) d LEFT JOIN %s.%s t ON FALSE UNION ALL SELECT k.i,k.n FROM r JOIN (%s) k ON r.i=0) SELECT i,%s FROM r WHERE i>0",
 			name, tablename.Quote(d.table.Schema), tablename.Quote(d.table.Table), strings.Join(numbers, " UNION ALL "), shown))
 		if err != nil {
 			if source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err) { // a retry may succeed
@@ -113,7 +113,7 @@ const sampledRows = 50_000
 
 // sampleValues reads the remaining ambiguous values from the table's first rows.
 // It is the only way on MySQL up to 8.4, whose CTEs do not keep an ENUM's type.
-func (k *Catalog) sampleValues(s *source.SQLSession, d *ambiguity, c *ddl.Column) error {
+func (k *tableBatch) sampleValues(d *ambiguity, c *ddl.Column) error {
 	if len(d.indexes) == 0 || !k.opt.Captured.MatchName(d.table) {
 		return nil
 	}
@@ -122,7 +122,7 @@ func (k *Catalog) sampleValues(s *source.SQLSession, d *ambiguity, c *ddl.Column
 	if ofBytes(c) {
 		text = column
 	}
-	r, err := s.QueryLocking(k.ctx, fmt.Sprintf("SELECT DISTINCT n, v FROM (SELECT %s|0 n, HEX(%s) v FROM %s LIMIT %d) sample WHERE n<>0 LIMIT 1000",
+	r, err := k.session.QueryLocking(k.ctx, fmt.Sprintf("SELECT DISTINCT n, v FROM (SELECT %s|0 n, HEX(%s) v FROM %s LIMIT %d) sample WHERE n<>0 LIMIT 1000",
 		column, text, d.table.Quoted(), sampledRows))
 	if err != nil && (source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err)) {
 		return err

@@ -13,19 +13,19 @@ import (
 
 // readIndexes reads primary and unique keys, and adds the hidden columns of
 // functional indexes and of MariaDB's long hash keys.
-func (k *Catalog) readIndexes(s *source.SQLSession, where string, tables map[tablename.Name]*ddl.Table, memory map[tablename.Name]bool) error {
+func (k *tableBatch) readIndexes(where string, memory map[tablename.Name]bool) error {
 	expression := "''"
 	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80013 {
 		expression = "EXPRESSION"
 	}
-	r, err := s.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE, INDEX_TYPE, "+expression+", SUB_PART FROM information_schema.STATISTICS"+where+
+	r, err := k.session.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE, INDEX_TYPE, "+expression+", SUB_PART FROM information_schema.STATISTICS"+where+
 		" ORDER BY TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, SEQ_IN_INDEX")
 	if err != nil {
 		return err
 	}
 	for i := range r.Rows() {
 		n := r.TableName(i)
-		t := tables[n]
+		t := k.tables[n]
 		if t == nil {
 			continue
 		}
@@ -132,10 +132,10 @@ func isRowEnd(t *ddl.Table, column string) bool {
 
 // orderKeys sorts unique keys into the server's order, which only SHOW INDEX
 // guarantees. They stay unordered if the table is gone or access is denied.
-func (k *Catalog) orderKeys(s *source.SQLSession, names []tablename.Name, tables map[tablename.Name]*ddl.Table) error {
+func (k *tableBatch) orderKeys(names []tablename.Name) error {
 	var failure error
 	show := func(n tablename.Name) string { return "SHOW INDEX FROM " + n.Quoted() }
-	err := s.QueryTables(k.ctx, names, show, func(n tablename.Name, r source.Result, err error) {
+	err := k.session.QueryTables(k.ctx, names, show, func(n tablename.Name, r source.Result, err error) {
 		if err != nil {
 			if failure == nil && !source.Refused(err) {
 				failure = fmt.Errorf("reading the keys of %s: %w", n, err)
@@ -146,7 +146,7 @@ func (k *Catalog) orderKeys(s *source.SQLSession, names []tablename.Name, tables
 		for i := range r.Rows() {
 			order[r.Named(i, "Key_name")] = i
 		}
-		keys := tables[n].Keys
+		keys := k.tables[n].Keys
 		slices.SortFunc(keys.Unique, func(a, b ddl.UniqueKey) int { return order[a.Name] - order[b.Name] })
 		keys.Unordered = false
 	})

@@ -60,7 +60,7 @@ type Definitions interface {
 	UnloggedCascades(ctx context.Context, s *source.SQLSession, sv *source.Server, denied func(*source.SQLSession, cascade.Denial)) (*foreignkey.Graph, error)
 }
 
-func (c *Checker) tables(sv *source.Server) *tablefilter.Filter { return c.Tables.For(sv.Caseless()) }
+func (c *Checker) captured(sv *source.Server) *tablefilter.Filter { return c.Tables.For(sv.Caseless()) }
 
 // Check inspects the settings, privileges and captured tables at every address
 // and returns all findings. It changes nothing on the source.
@@ -80,7 +80,7 @@ func (c *Checker) Check(ctx context.Context) []Finding {
 // eachAddress inspects the addresses in turn, closes their sessions, and returns all findings.
 func (c *Checker) eachAddress(inspect func(*inspection)) (found []Finding) {
 	for _, addr := range c.Servers.Addresses {
-		k := &inspection{c: c, addr: addr}
+		k := &inspection{Checker: c, addr: addr}
 		inspect(k)
 		k.s.Close()
 		found = append(found, k.found...)
@@ -90,7 +90,7 @@ func (c *Checker) eachAddress(inspect func(*inspection)) (found []Finding) {
 
 // inspection collects the findings for one address.
 type inspection struct {
-	c     *Checker
+	*Checker
 	addr  string
 	id    dump.Identity
 	s     *source.SQLSession
@@ -102,9 +102,13 @@ func (k *inspection) add(s finding.Severity, remedy, what string, args ...any) {
 	k.found = append(k.found, Finding{Severity: s, Location: k.addr, Message: fmt.Sprintf(what, args...), Fix: asLines(remedy)})
 }
 
+func (k *inspection) ok(what string, args ...any) { k.add(OK, "", what, args...) }
+
+func (k *inspection) warn(remedy, what string, args ...any) { k.add(Warning, remedy, what, args...) }
+
 // advise warns about a default setting, which needs no action.
 func (k *inspection) advise(brief, remedy, what string, args ...any) {
-	k.add(Warning, remedy, what, args...)
+	k.warn(remedy, what, args...)
 	k.found[len(k.found)-1].Brief = brief
 }
 
@@ -119,7 +123,7 @@ func (k *inspection) problem(s finding.Severity, code errcode.Code, remedy, what
 // failed adds err as an Error, with the code and remedy that Read would report.
 func (k *inspection) failed(err error) {
 	var stop *binlog.StopError
-	if !errors.As(k.c.Diag.AdaptRemedy(k.c.Diag.Classify(err)), &stop) {
+	if !errors.As(k.Diag.AdaptRemedy(k.Diag.Classify(err)), &stop) {
 		code, remedy := diagnose.ConnectionRemedy(err)
 		k.problem(Error, code, remedy, "%v", err)
 		return
@@ -129,15 +133,15 @@ func (k *inspection) failed(err error) {
 
 // connect opens k.s, which the caller closes even after an error.
 func (k *inspection) connect(ctx context.Context) (err error) {
-	if k.s, err = k.c.Dialer.Dial(ctx, k.addr); err != nil {
+	if k.s, err = k.Dialer.Dial(ctx, k.addr); err != nil {
 		return err
 	}
 	if k.sv, err = k.s.Server(ctx); err != nil {
 		return err
 	}
 	k.s.DetectRDS(ctx, k.sv)
-	k.c.Diag.LearnAccount(ctx, k.s)
-	k.c.Diag.LearnServer(k.sv)
+	k.Diag.LearnAccount(ctx, k.s)
+	k.Diag.LearnServer(k.sv)
 	return nil
 }
 
@@ -146,10 +150,10 @@ func (k *inspection) run(ctx context.Context) {
 		k.failed(err)
 		return
 	}
-	k.add(OK, "", "connected to version %s as %s", k.sv.Version, k.c.User)
+	k.ok("connected to version %s as %s", k.sv.Version, k.User)
 	k.encryption()
 	if k.sv.Provider != nil {
-		k.add(OK, "", "the source runs on %s", k.sv.Provider.Name)
+		k.ok("the source runs on %s", k.sv.Provider.Name)
 	}
 	k.logging()
 	k.oneServer(ctx)
@@ -164,18 +168,18 @@ func (k *inspection) run(ctx context.Context) {
 	k.commits(ctx)
 	k.gtids()
 	k.replicationPrivileges(ctx)
-	if err := k.c.Dumps.CheckIdentity(ctx, k.s, k.sv, k.id); err != nil && source.ErrorCode(err) == 0 {
+	if err := k.Dumps.CheckIdentity(ctx, k.s, k.sv, k.id); err != nil && source.ErrorCode(err) == 0 {
 		k.failed(err)
 	}
 	// Tables come last, because listing them can time out and break the session.
 	if err := k.tables(ctx); err != nil {
-		k.add(Warning, retryHint, "could not check all captured tables: %v", err)
+		k.warn(retryHint, "could not check all captured tables: %v", err)
 	}
 }
 
 func (k *inspection) replicationPrivileges(ctx context.Context) {
 	missing := func(privilege, action string) {
-		k.problem(Error, errcode.SourcePrivilegeMissing, "GRANT "+privilege+" ON *.* TO "+k.c.Diag.AccountName(), "user %s may not %s", k.c.User, action)
+		k.problem(Error, errcode.SourcePrivilegeMissing, "GRANT "+privilege+" ON *.* TO "+k.Diag.AccountName(), "user %s may not %s", k.User, action)
 	}
 	client := "REPLICATION CLIENT"
 	if k.sv.MariaDB && k.sv.Dialect().Version >= 100502 {
@@ -192,12 +196,12 @@ func (k *inspection) replicationPrivileges(ctx context.Context) {
 		k.failed(err)
 	}
 	// The server checks the privilege first, so any other dump error proves it too.
-	err = k.c.Dumps.Probe(ctx, k.addr, k.sv, k.c.Dumps.Identity(dump.CheckSlot+k.id.Slot), event.Position{File: file, Offset: 4})
+	err = k.Dumps.Probe(ctx, k.addr, k.sv, k.Dumps.Identity(dump.CheckSlot+k.id.Slot), event.Position{File: file, Offset: 4})
 	var rejected *binlog.ServerError
 	switch {
 	case err == nil, errors.As(err, &rejected) && rejected.Code == diagnose.DumpFailed:
-		k.add(OK, "", "user %s may read the binlog", k.c.User)
-	case errcode.Of(k.c.Diag.Classify(err)) == errcode.SourcePrivilegeMissing:
+		k.ok("user %s may read the binlog", k.User)
+	case errcode.Of(k.Diag.Classify(err)) == errcode.SourcePrivilegeMissing:
 		missing("REPLICATION SLAVE", "read the binlog")
 	default:
 		k.failed(err)

@@ -22,7 +22,7 @@ func TestCheckComparesSizes(t *testing.T) {
 	}{
 		{"67108864", 256 << 20, false}, {"67108864", 64 << 20, false}, {"67108864", 63 << 20, true}, {"1073741824", 0, false}, {"", 1 << 20, false},
 	} {
-		k := &inspection{c: &Checker{MaxEvent: c.limit}, sv: &source.Server{Vars: map[string]string{"max_allowed_packet": c.packet}}}
+		k := &inspection{Checker: &Checker{MaxEvent: c.limit}, sv: &source.Server{Vars: map[string]string{"max_allowed_packet": c.packet}}}
 		k.sizes()
 		if warned := len(k.found) == 1 && k.found[0].Severity == Warning && strings.Contains(k.found[0].Fix, "source.max_event to 64MiB"); warned != c.warn || !c.warn && len(k.found) > 0 {
 			t.Errorf("packet %q, limit %d: %+v", c.packet, c.limit, k.found)
@@ -31,7 +31,7 @@ func TestCheckComparesSizes(t *testing.T) {
 }
 
 func TestCheckRejectsABinlogInInnoDB(t *testing.T) {
-	k := &inspection{c: &Checker{Diag: new(diagnose.Diagnoser)}, sv: &source.Server{Vars: map[string]string{"binlog_storage_engine": "innodb"}}}
+	k := &inspection{Checker: &Checker{Diag: new(diagnose.Diagnoser)}, sv: &source.Server{Vars: map[string]string{"binlog_storage_engine": "innodb"}}}
 	k.logging()
 	if f := k.found[0]; f.Severity != Error || !strings.Contains(f.Summary(), "binlog_storage_engine=innodb is not supported") {
 		t.Errorf("%+v", k.found)

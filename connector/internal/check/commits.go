@@ -13,7 +13,7 @@ import (
 // commits says when transactions are published, and what a failover can lose without binlogmq noticing.
 func (k *inspection) commits(ctx context.Context) {
 	const canLose = "a failover can lose transactions that were already published"
-	if err := k.c.Diag.CheckCommitEvidence(k.sv); err != nil {
+	if err := k.Diag.CheckCommitEvidence(k.sv); err != nil {
 		k.failed(err)
 		return
 	}
@@ -22,15 +22,15 @@ func (k *inspection) commits(ctx context.Context) {
 	problem, remedy := k.sv.MissingEvidence()
 	switch {
 	case enabled != "ON":
-		k.add(OK, "", "the server does not wait for semi-synchronous replicas, so with asynchronous replication %s", canLose)
+		k.ok("the server does not wait for semi-synchronous replicas, so with asynchronous replication %s", canLose)
 	case !k.sv.CommitsAfterReplicas():
-		k.add(OK, "", "the server commits before it waits for a semi-synchronous replica (%s is not AFTER_SYNC), so %s", point, canLose)
+		k.ok("the server commits before it waits for a semi-synchronous replica (%s is not AFTER_SYNC), so %s", point, canLose)
 	case k.sv.AwaitsCommits():
 		k.semiSync(ctx, canLose)
 	case k.sv.WaitForCommit == source.WaitAuto:
-		k.add(Warning, remedy, "%s: transactions are published before they have committed, so %s", problem, canLose)
+		k.warn(remedy, "%s: transactions are published before they have committed, so %s", problem, canLose)
 	default:
-		k.add(OK, "", "source.wait_for_commit is never: transactions are published before they have committed, so %s", canLose)
+		k.ok("source.wait_for_commit is never: transactions are published before they have committed, so %s", canLose)
 	}
 }
 
@@ -40,11 +40,11 @@ func (k *inspection) semiSync(ctx context.Context, canLose string) {
 		return // the next check reports a lost connection
 	}
 	if reason := k.unacknowledged(ctx); reason != "" {
-		k.add(OK, "", "%s, so %s", reason, canLose)
+		k.ok("%s, so %s", reason, canLose)
 		return
 	}
 	if !p.SemiSync {
-		k.add(OK, "", "the server has fallen back to asynchronous replication, so until a replica catches up %s", canLose)
+		k.ok("the server has fallen back to asynchronous replication, so until a replica catches up %s", canLose)
 		return
 	}
 	name, value := k.sv.SemiSync("timeout")
@@ -55,7 +55,7 @@ func (k *inspection) semiSync(ctx context.Context, canLose string) {
 	if k.sv.MariaDB {
 		killed = ", or a waiting session is killed"
 	}
-	k.add(OK, "", "transactions are published after a semi-synchronous replica has acknowledged them; a failover loses none, "+
+	k.ok("transactions are published after a semi-synchronous replica has acknowledged them; a failover loses none, "+
 		"unless the server has waited %v for a replica (%s), or restarts as the primary%s", timeout, name, killed)
 }
 
@@ -66,7 +66,7 @@ func (k *inspection) unacknowledged(ctx context.Context) string {
 	if err != nil {
 		return "the server's role is unknown"
 	}
-	if position.IsReplica(k.sv, replication.For(k.c.tables(k.sv))) {
+	if position.IsReplica(k.sv, replication.For(k.captured(k.sv))) {
 		return "the server is a replica, which can apply transactions that its primary has not committed"
 	}
 	for _, setting := range []string{"wait_no_replica", "wait_no_slave"} {
@@ -75,10 +75,10 @@ func (k *inspection) unacknowledged(ctx context.Context) string {
 			return "the server does not wait while no semi-synchronous replica is connected (" + name + " is OFF)"
 		}
 	}
-	if len(k.c.Servers.Addresses) == 1 {
+	if len(k.Servers.Addresses) == 1 {
 		return ""
 	}
-	s, read, err := k.c.Servers.Connect(ctx)
+	s, read, err := k.Servers.Connect(ctx)
 	if err != nil {
 		return "it is unknown which server the destination reads"
 	}

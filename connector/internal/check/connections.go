@@ -20,17 +20,17 @@ func (c *Checker) ConnectionsWanted() int {
 func (k *inspection) encryption() {
 	e := mysqldial.EncryptionOf(k.s.Conn)
 	if e.Fix != "" {
-		k.add(Warning, e.Fix, "the connection is %s", e.Summary)
+		k.warn(e.Fix, "the connection is %s", e.Summary)
 		return
 	}
-	k.add(OK, "", "the connection is %s", e.Summary)
+	k.ok("the connection is %s", e.Summary)
 	k.found[len(k.found)-1].Brief = e.Summary
 }
 
 // connections compares the connections that a destination needs with the limits of
 // the account and the server.
 func (k *inspection) connections(ctx context.Context) {
-	limit, wanted := k.s.ConnectionLimit, k.c.ConnectionsWanted()
+	limit, wanted := k.s.ConnectionLimit, k.ConnectionsWanted()
 	switch {
 	case limit == 0:
 	case limit < budget.Stream:
@@ -38,12 +38,12 @@ func (k *inspection) connections(ctx context.Context) {
 		if limit < budget.Stream-1 {
 			severity = Error
 		}
-		k.problem(severity, errcode.SourceConnectionLimit, k.raiseConnectionLimit(), "user %s may open %d connections, but the stream needs up to %d", k.c.User, limit, budget.Stream)
+		k.problem(severity, errcode.SourceConnectionLimit, k.raiseConnectionLimit(), "user %s may open %d connections, but the stream needs up to %d", k.User, limit, budget.Stream)
 	case limit < wanted:
-		k.add(Warning, k.raiseConnectionLimit(), "user %s may open %d connections, but this destination uses up to %d; snapshots and repairs take turns, and tables without a key need %d",
-			k.c.User, limit, wanted, budget.Stream+budget.Scan)
+		k.warn(k.raiseConnectionLimit(), "user %s may open %d connections, but this destination uses up to %d; snapshots and repairs take turns, and tables without a key need %d",
+			k.User, limit, wanted, budget.Stream+budget.Scan)
 	default:
-		k.add(OK, "", "user %s may open %d connections; this destination needs %d", k.c.User, limit, wanted)
+		k.ok("user %s may open %d connections; this destination needs %d", k.User, limit, wanted)
 	}
 	most, err := k.s.Query(ctx, "SELECT @@GLOBAL.max_connections")
 	if err != nil {
@@ -55,7 +55,7 @@ func (k *inspection) connections(ctx context.Context) {
 	}
 	size, others := int(most.Number(0, 0)), int(open.Number(0, 1))-1
 	if size-others < wanted {
-		k.add(Warning, k.sv.SetVariable("max_connections", fmt.Sprint(size+wanted)), "%d of the server's %d connections are in use, and this destination needs up to %d", others, size, wanted)
+		k.warn(k.sv.SetVariable("max_connections", fmt.Sprint(size+wanted)), "%d of the server's %d connections are in use, and this destination needs up to %d", others, size, wanted)
 	}
 }
 
@@ -63,7 +63,7 @@ func (k *inspection) connections(ctx context.Context) {
 func (k *inspection) keylessConnections(keyless []string) {
 	if limit, needed := k.s.ConnectionLimit, budget.Stream+budget.Scan; limit > 0 && limit < needed {
 		k.problem(Error, errcode.SourceConnectionLimit, k.raiseConnectionLimit(), "user %s may open %d connections, but a snapshot of tables without a key needs %d: %s",
-			k.c.User, limit, needed, diagnose.Names(keyless))
+			k.User, limit, needed, diagnose.Names(keyless))
 	}
 }
 
@@ -72,5 +72,5 @@ func (k *inspection) raiseConnectionLimit() string {
 	if k.sv.Dialect().Version < 50706 {
 		verb = "GRANT USAGE ON *.* TO "
 	}
-	return fmt.Sprintf("%s%s WITH MAX_USER_CONNECTIONS %d;", verb, k.c.Diag.AccountName(), k.c.ConnectionsWanted())
+	return fmt.Sprintf("%s%s WITH MAX_USER_CONNECTIONS %d;", verb, k.Diag.AccountName(), k.ConnectionsWanted())
 }

@@ -20,12 +20,12 @@ const proxyProbes = 3
 // oneServer checks that the address does not spread connections over several servers.
 func (k *inspection) oneServer(ctx context.Context) {
 	for range proxyProbes {
-		s, sv, err := k.c.Dialer.Until(ctx, k.addr, dial.AnyServer)
+		s, sv, err := k.Dialer.Until(ctx, k.addr, dial.AnyServer)
 		if err != nil {
 			return // the first connection works, and the limits have their own check
 		}
 		if s.Close(); !sv.Is(k.sv) {
-			k.add(Warning, "make the proxy prefer one server (in HAProxy, mark the others as backup), or list the servers in source.address",
+			k.warn("make the proxy prefer one server (in HAProxy, mark the others as backup), or list the servers in source.address",
 				"the address leads to several servers (%s and %s), so binlogmq must redial until it reaches the one that it reads, and cannot compare them", k.sv.UUID, sv.UUID)
 			return
 		}
@@ -34,7 +34,7 @@ func (k *inspection) oneServer(ctx context.Context) {
 
 // replication checks that the server gets the changes of its own source.
 func (k *inspection) replication(ctx context.Context) {
-	o, err := k.c.Servers.Observe(ctx, k.s, k.sv)
+	o, err := k.Servers.Observe(ctx, k.s, k.sv)
 	if err != nil {
 		return // the other checks report the cause
 	}
@@ -44,19 +44,19 @@ func (k *inspection) replication(ctx context.Context) {
 	case o.Replica.Isolated != "":
 		k.problem(Error, errcode.SourceReplicationStopped, "let the node rejoin its cluster", "the Galera node is not part of a working cluster: %s", o.Replica.Isolated)
 	case stopped != nil && !o.Replica.Applying() && !k.sv.LogsReplicaUpdates():
-		k.add(Warning, k.sv.ReplicaUpdatesRemedy()+promoted, "the source is a stopped replica with %s=OFF: replicated changes will not be in its binlog", k.sv.ReplicaUpdatesVariable())
+		k.warn(k.sv.ReplicaUpdatesRemedy()+promoted, "the source is a stopped replica with %s=OFF: replicated changes will not be in its binlog", k.sv.ReplicaUpdatesVariable())
 	case stopped != nil:
-		k.add(Warning, "restart replication, or read from the primary"+promoted, "the source is a replica that is not replicating: changes on its primary do not arrive")
+		k.warn("restart replication, or read from the primary"+promoted, "the source is a replica that is not replicating: changes on its primary do not arrive")
 	}
-	if o.Replica.Hidden && (len(o.Replica.Channels) > 0 || k.sv.ReadOnly() || len(k.c.Servers.Addresses) > 1) {
-		k.add(Warning, "GRANT SLAVE MONITOR ON *.* TO "+k.c.Diag.AccountName(),
-			"user %s may not see the server's replication: its delay is unknown, and a stopped or filtered channel can go unnoticed", k.c.User)
+	if o.Replica.Hidden && (len(o.Replica.Channels) > 0 || k.sv.ReadOnly() || len(k.Servers.Addresses) > 1) {
+		k.warn("GRANT SLAVE MONITOR ON *.* TO "+k.Diag.AccountName(),
+			"user %s may not see the server's replication: its delay is unknown, and a stopped or filtered channel can go unnoticed", k.User)
 	}
-	if k.c.RowQueryLength > 0 && len(o.Replica.Channels) > 0 {
-		k.add(OK, "", "the source is a replica, so messages have their SQL statement only if its primary logs it too; that is not checked")
+	if k.RowQueryLength > 0 && len(o.Replica.Channels) > 0 {
+		k.ok("the source is a replica, so messages have their SQL statement only if its primary logs it too; that is not checked")
 	}
 	if k.sv.NumbersLocally() {
-		k.add(Warning, "set wsrep_gtid_mode=ON and one wsrep_gtid_domain_id on all nodes, and give each node its own gtid_domain_id",
+		k.warn("set wsrep_gtid_mode=ON and one wsrep_gtid_domain_id on all nodes, and give each node its own gtid_domain_id",
 			"wsrep_gtid_mode is OFF: each Galera node numbers transactions itself, so the stream stops if another node answers")
 	}
 }
@@ -66,18 +66,18 @@ func (k *inspection) group(o *servers.Observation) {
 	g := o.Replica.Group
 	switch {
 	case g.Online:
-		k.add(OK, "", "the server is an ONLINE member of a replication group with a quorum")
+		k.ok("the server is an ONLINE member of a replication group with a quorum")
 	case o.Replica.LeftGroup():
 		severity := Error
-		if o.MayStandAlone() || len(k.c.Servers.Addresses) > 1 {
+		if o.MayStandAlone() || len(k.Servers.Addresses) > 1 {
 			severity = Warning
 		}
 		k.problem(severity, errcode.SourceReplicationStopped, "let it rejoin, or read another member",
 			"the server gets no changes from its replication group: %s", g.Problem)
 	}
 	if g.Hidden {
-		k.add(Warning, "GRANT SELECT ON "+source.GroupMembers+" TO "+k.c.Diag.AccountName(),
-			"user %s may not see the state of the group's members, so an outage of this one can go unexplained or unnoticed", k.c.User)
+		k.warn("GRANT SELECT ON "+source.GroupMembers+" TO "+k.Diag.AccountName(),
+			"user %s may not see the state of the group's members, so an outage of this one can go unexplained or unnoticed", k.User)
 	}
 }
 
@@ -115,7 +115,7 @@ func (k *inspection) failover(ctx context.Context, from *source.SQLSession, curr
 		k.problem(Error, errcode.SourceServerIDConflict, "give this server its own "+setting, "this server and %s are both named %s, so a failover would lose the position", from.Address, k.sv.UUID)
 		return
 	}
-	err := k.c.Positions.On(k.s, k.sv).CanResume(ctx, end)
+	err := k.Positions.On(k.s, k.sv).CanResume(ctx, end)
 	if position.IsBehind(err) && k.onlyLags(ctx, from, current, err) {
 		err = nil
 	}
@@ -124,36 +124,36 @@ func (k *inspection) failover(ctx context.Context, from *source.SQLSession, curr
 	}
 	switch stop, permanent := errors.AsType[*binlog.StopError](err); {
 	case err == nil:
-		k.add(OK, "", "a failover from %s to this server would work", from.Address)
+		k.ok("a failover from %s to this server would work", from.Address)
 	case end.ByFile && end.Fingerprint.Last.IsZero():
-		k.add(Warning, "run check again after a write", "cannot rehearse a failover from %s: the recent binlog has no transaction", from.Address)
-	case errcode.CureOf(err) == errcode.Earliest && !k.c.ColumnRules:
-		k.add(Warning, "compare its tables with its primary's", "a failover from %s to this server would continue with a drift record: %s", from.Address, stop.Problem)
+		k.warn("run check again after a write", "cannot rehearse a failover from %s: the recent binlog has no transaction", from.Address)
+	case errcode.CureOf(err) == errcode.Earliest && !k.ColumnRules:
+		k.warn("compare its tables with its primary's", "a failover from %s to this server would continue with a drift record: %s", from.Address, stop.Problem)
 	case permanent:
-		k.add(Warning, "fix that, or remove the server from source.address", "a failover from %s to this server would stop: %s", from.Address, stop.Problem)
+		k.warn("fix that, or remove the server from source.address", "a failover from %s to this server would stop: %s", from.Address, stop.Problem)
 	default:
-		k.add(Warning, "run check again", "cannot rehearse a failover from %s: %v", from.Address, err)
+		k.warn("run check again", "cannot rehearse a failover from %s: %v", from.Address, err)
 	}
 }
 
 // onlyLags reports whether replication will deliver what the server lacks. A working replica is
 // always a little behind, but it gets another replica's own transactions only from that one.
 func (k *inspection) onlyLags(ctx context.Context, from *source.SQLSession, current *source.Server, behind error) bool {
-	here, err := k.c.Servers.Observe(ctx, k.s, k.sv)
-	there, otherErr := k.c.Servers.Observe(ctx, from, current)
+	here, err := k.Servers.Observe(ctx, k.s, k.sv)
+	there, otherErr := k.Servers.Observe(ctx, from, current)
 	if err != nil || otherErr != nil || !here.Replicating() {
 		return false
 	}
 	follows := slices.ContainsFunc(here.Replica.Channels, func(c source.Channel) bool { return c.SourceID == current.ID })
-	return follows || k.c.Positions.On(from, current).MayReplicate(behind, here.Executed, position.IsReplica(there.Server, there.Replica))
+	return follows || k.Positions.On(from, current).MayReplicate(behind, here.Executed, position.IsReplica(there.Server, there.Replica))
 }
 
 // localTransactions warns about errant transactions, which a failover would publish unless they are forgiven.
 func (k *inspection) localTransactions(ctx context.Context, from *source.SQLSession, current *source.Server, forgiven event.GTIDSet) {
-	here, err := k.c.Servers.Observe(ctx, k.s, k.sv)
-	there, otherErr := k.c.Servers.Observe(ctx, from, current)
+	here, err := k.Servers.Observe(ctx, k.s, k.sv)
+	there, otherErr := k.Servers.Observe(ctx, from, current)
 	if extra := here.Executed.Subtract(there.Executed).Subtract(forgiven); err == nil && otherErr == nil && here.Follows(&there) && !extra.IsEmpty() {
-		k.add(Warning, "make the replica read-only, and compare its tables with its primary's",
+		k.warn("make the replica read-only, and compare its tables with its primary's",
 			"this replica has transactions that %s lacks, and a failover would publish them: %s", from.Address, extra.String())
 	}
 }

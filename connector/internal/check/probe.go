@@ -18,7 +18,7 @@ const retryHint = "look for locks and load on the source with SHOW PROCESSLIST, 
 func (k *inspection) probe(ctx context.Context, tables []tablename.Name, visit func(tablename.Name, error)) error {
 	unchecked := len(tables)
 	var causes []string
-	statement := func(n tablename.Name) string { return k.c.Definitions.ReadProbe(k.sv, n) }
+	statement := func(n tablename.Name) string { return k.Definitions.ReadProbe(k.sv, n) }
 	err := k.s.QueryTables(ctx, tables, statement, func(n tablename.Name, _ source.Result, err error) {
 		switch {
 		case errors.Is(err, source.ErrNotAsked):
@@ -35,7 +35,7 @@ func (k *inspection) probe(ctx context.Context, tables []tablename.Name, visit f
 		return fmt.Errorf("%d of %s not checked: %w", unchecked, countTables(len(tables)), err)
 	}
 	if unchecked > 0 {
-		k.add(Warning, retryHint, "could not check %d of %s: %s", unchecked, countTables(len(tables)), diagnose.Names(causes))
+		k.warn(retryHint, "could not check %d of %s: %s", unchecked, countTables(len(tables)), diagnose.Names(causes))
 	}
 	return nil
 }

@@ -29,13 +29,13 @@ func TestManagedServices(t *testing.T) {
 		if tc.want == nil {
 			continue
 		}
-		k := &inspection{c: &Checker{Diag: &diagnose.Diagnoser{}}, sv: sv}
-		k.c.Diag.LearnServer(sv)
+		k := &inspection{Checker: &Checker{Diag: &diagnose.Diagnoser{}}, sv: sv}
+		k.Diag.LearnServer(sv)
 		k.logging()
 		k.metadata()
 		k.durability()
 		k.gtids()
-		k.failed(k.c.Diag.Purged("purged", nil))
+		k.failed(k.Diag.Purged("purged", nil))
 		k.failed(&binlog.StopError{Fix: schema.FullMetadata(false, "8.0.33")})
 		k.failed(&binlog.StopError{Fix: schema.FullMetadata(true, "10.11.0")})
 		if tc.want.Retention != source.RDSRetentionRemedy { // that needs a server

@@ -14,27 +14,27 @@ import (
 
 func (k *inspection) logging() {
 	v := k.sv.Vars
-	if err := k.c.Diag.CheckLogging(k.sv); err != nil {
+	if err := k.Diag.CheckLogging(k.sv); err != nil {
 		k.failed(err)
 	}
 	if v["log_bin"] == "OFF" {
 		return
 	}
-	k.add(OK, "", "the binary log is on")
+	k.ok("the binary log is on")
 	if v["server_id"] == "0" {
 		k.problem(Error, errcode.SourceDumpFailed, k.sv.SetVariable("server_id", "1"), "server_id is 0: the server rejects replicas")
 	}
 	if image := v["binlog_row_image"]; image != "" && image != "FULL" {
-		k.add(Warning, k.sv.SetVariable("binlog_row_image", "FULL"), "binlog_row_image is %s: messages omit columns that are not logged", image)
+		k.warn(k.sv.SetVariable("binlog_row_image", "FULL"), "binlog_row_image is %s: messages omit columns that are not logged", image)
 	}
 	if v["binlog_checksum"] == "NONE" {
-		k.add(Warning, k.sv.SetVariable("binlog_checksum", "CRC32"), "binlog_checksum is NONE: corrupt events may go undetected")
+		k.warn(k.sv.SetVariable("binlog_checksum", "CRC32"), "binlog_checksum is NONE: corrupt events may go undetected")
 	}
 }
 
 // coverage checks that changes of the captured tables reach the binlog.
 func (k *inspection) coverage(ctx context.Context) {
-	problems, err := k.c.Servers.FindUnlogged(ctx, k.s, k.sv)
+	problems, err := k.Servers.FindUnlogged(ctx, k.s, k.sv)
 	if err != nil {
 		k.failed(err)
 		return
@@ -45,7 +45,7 @@ func (k *inspection) coverage(ctx context.Context) {
 	replica, err := k.s.Replication(ctx, k.sv)
 	var filtered error
 	if err == nil {
-		filtered, err = k.c.Servers.FindFiltered(ctx, k.s, k.sv, replica.For(k.c.tables(k.sv)))
+		filtered, err = k.Servers.FindFiltered(ctx, k.s, k.sv, replica.For(k.captured(k.sv)))
 	}
 	if err = cmp.Or(err, filtered); err != nil {
 		k.failed(err)
@@ -55,12 +55,12 @@ func (k *inspection) coverage(ctx context.Context) {
 func (k *inspection) metadata() {
 	metadata := k.sv.Vars["binlog_row_metadata"]
 	remedy := k.sv.SetVariable("binlog_row_metadata", "FULL")
-	history := k.c.SchemaFrom == schema.FromHistory
+	history := k.SchemaFrom == schema.FromHistory
 	switch {
 	case metadata == "FULL":
-		k.add(OK, "", "binlog_row_metadata is FULL: the binlog has column names")
+		k.ok("binlog_row_metadata is FULL: the binlog has column names")
 	case metadata == "" && history:
-		k.add(OK, "", "column names come from the schema history (this version has no binlog_row_metadata)")
+		k.ok("column names come from the schema history (this version has no binlog_row_metadata)")
 	case metadata == "":
 		k.problem(Error, errcode.SourceMetadataRequired, "remove schema: log from the destination, or upgrade the server", "schema: log requires binlog_row_metadata, which this version does not have")
 	case history:
@@ -77,16 +77,16 @@ func (k *inspection) rowQueries() {
 	if k.sv.MariaDB {
 		name = "binlog_annotate_row_events"
 	}
-	if k.c.RowQueryLength > 0 && k.sv.Vars[name] != "ON" {
-		k.add(Warning, k.sv.SetVariable(name, "ON"), "%s is OFF: messages lack their SQL statement until it is ON and clients have reconnected", name)
+	if k.RowQueryLength > 0 && k.sv.Vars[name] != "ON" {
+		k.warn(k.sv.SetVariable(name, "ON"), "%s is OFF: messages lack their SQL statement until it is ON and clients have reconnected", name)
 	}
 }
 
 // sizes compares the largest row that clients can write with Checker.MaxEvent.
 func (k *inspection) sizes() {
 	packet, err := strconv.ParseInt(k.sv.Vars["max_allowed_packet"], 10, 64)
-	if limit := int64(k.c.MaxEvent); err == nil && limit > 0 && packet > limit {
-		k.add(Warning, fmt.Sprintf("raise source.max_event to %dMiB (double for updates; allow eight times that much memory), or lower max_allowed_packet", (packet+1<<20-1)>>20),
+	if limit := int64(k.MaxEvent); err == nil && limit > 0 && packet > limit {
+		k.warn(fmt.Sprintf("raise source.max_event to %dMiB (double for updates; allow eight times that much memory), or lower max_allowed_packet", (packet+1<<20-1)>>20),
 			"max_allowed_packet is %d MiB: a row above %d MiB (source.max_event) stops the destination", packet>>20, limit>>20)
 	}
 }
@@ -97,27 +97,27 @@ func (k *inspection) retention(ctx context.Context) {
 	policy := position.RetentionPolicy(ctx, k.s, k.sv)
 	switch days := policy.Period.Hours() / 24; {
 	case policy.Hidden && (p == source.AmazonRDS || p == source.AmazonAurora):
-		k.add(Warning, remedy+"; GRANT SELECT ON mysql.rds_configuration TO "+k.c.Diag.AccountName(),
+		k.warn(remedy+"; GRANT SELECT ON mysql.rds_configuration TO "+k.Diag.AccountName(),
 			"binlog retention is unknown: mysql.rds_configuration is not readable, and by default %s purges binlogs as soon as possible", p.Name)
 	case policy.Hidden:
-		k.add(Warning, remedy, "binlog retention is unknown: %s purges binlogs by a policy that is not visible in SQL", p.Name)
+		k.warn(remedy, "binlog retention is unknown: %s purges binlogs by a policy that is not visible in SQL", p.Name)
 	case p != nil && days == 0:
-		k.add(Warning, remedy, "binlog retention is not set: %s purges binlogs as soon as possible, so even a short outage loses changes", p.Name)
+		k.warn(remedy, "binlog retention is not set: %s purges binlogs as soon as possible, so even a short outage loses changes", p.Name)
 	case policy.Forever:
-		k.add(OK, "", "binlogs do not expire")
+		k.ok("binlogs do not expire")
 	case days < 1:
-		k.add(Warning, remedy, "binlogs are purged after %.1f hours: a longer outage loses changes", days*24)
+		k.warn(remedy, "binlogs are purged after %.1f hours: a longer outage loses changes", days*24)
 	case days < week:
-		k.add(Warning, remedy, "binlogs are purged after %.1f days: a longer outage loses changes", days)
+		k.warn(remedy, "binlogs are purged after %.1f days: a longer outage loses changes", days)
 	default:
-		k.add(OK, "", "binlogs are kept for %.0f days", days)
+		k.ok("binlogs are kept for %.0f days", days)
 	}
 }
 
 func (k *inspection) durability() {
 	for _, name := range []string{"sync_binlog", "innodb_flush_log_at_trx_commit"} {
 		if value := k.sv.Vars[name]; value != "" && value != "1" {
-			k.add(Warning, k.sv.SetVariable(name, "1"), "%s is %s: a host crash can lose transactions that were already published", name, value)
+			k.warn(k.sv.SetVariable(name, "1"), "%s is %s: a host crash can lose transactions that were already published", name, value)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (k *inspection) gtids() {
 		return
 	}
 	if k.sv.GTIDs {
-		k.add(OK, "", "GTIDs are on")
+		k.ok("GTIDs are on")
 		return
 	}
 	mode := k.sv.Vars["gtid_mode"]

@@ -32,7 +32,7 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 	if err != nil {
 		return err
 	}
-	captured, wanted := k.c.tables(k.sv), tables.For(k.sv.Caseless())
+	captured, wanted := k.captured(k.sv), tables.For(k.sv.Caseless())
 	seen := map[string]bool{}
 	var selected []tablename.Name
 	var plain []string
@@ -59,30 +59,30 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 	if err != nil {
 		return err
 	}
-	for _, name := range k.c.Tables.Schemas() {
+	for _, name := range k.Tables.Schemas() {
 		if !seen[strings.ToLower(name)] && wanted.MatchSchema(name) {
 			k.nothingToSnapshot(ctx, name, may)
 		}
 	}
-	if unseen := may.MissingGrants(captured, wanted, k.c.Diag.AccountName()); len(unseen) > 0 {
+	if unseen := may.MissingGrants(captured, wanted, k.Diag.AccountName()); len(unseen) > 0 {
 		sev := Warning
 		forOneTable := func(grant string) bool { return !strings.Contains(grant, ".* TO ") }
 		if len(selected) == 0 || slices.ContainsFunc(unseen, forOneTable) {
 			sev = Error
 		}
-		k.problem(sev, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(unseen)), "user %s may not read all tables that the snapshot patterns can match; snapshots fail for a named table, and omit the others", k.c.User)
+		k.problem(sev, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(unseen)), "user %s may not read all tables that the snapshot patterns can match; snapshots fail for a named table, and omit the others", k.User)
 	}
 	if len(keyless) > 0 {
 		k.keylessConnections(keyless)
-		k.add(Warning, "add a primary key or a unique NOT NULL key, or exclude them in snapshot.tables",
+		k.warn("add a primary key or a unique NOT NULL key, or exclude them in snapshot.tables",
 			"tables without a key repeat their rows if a snapshot is interrupted: %s", diagnose.Names(keyless))
 	}
 	if len(plain) > 0 {
-		k.add(Warning, "convert them (ALTER TABLE ... ENGINE=InnoDB), or pause writes during the snapshot",
+		k.warn("convert them (ALTER TABLE ... ENGINE=InnoDB), or pause writes during the snapshot",
 			"%d tables are not transactional; rows written during a snapshot may be duplicated: %s", len(plain), diagnose.Names(plain))
 	}
 	if readable > 0 {
-		k.add(OK, "", "%s can be read for snapshots", countTables(readable))
+		k.ok("%s can be read for snapshots", countTables(readable))
 	}
 	return nil
 }
@@ -95,13 +95,13 @@ func (k *inspection) readableForSnapshots(ctx context.Context, tables []tablenam
 		case err == nil:
 			readable++
 		case source.Denied(err):
-			grants = append(grants, k.c.Diag.GrantOn(name))
+			grants = append(grants, k.Diag.GrantOn(name))
 		default:
 			k.problem(Error, errcode.SnapshotTableUnreadable, "repair the table, or exclude it in snapshot.tables", "table %s cannot be read: %v", name, err)
 		}
 	})
 	if len(grants) > 0 {
-		k.problem(Error, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s may not read %d of the tables selected for snapshots", k.c.User, len(grants))
+		k.problem(Error, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s may not read %d of the tables selected for snapshots", k.User, len(grants))
 	}
 	return readable, err
 }
@@ -113,10 +113,10 @@ func (k *inspection) nothingToSnapshot(ctx context.Context, database string, may
 		k.failed(err)
 	case empty:
 	case may.CanReadDatabase(k.sv.Folded(database)):
-		k.add(Warning, "check tables and snapshot.tables", "no table of database %s is selected for snapshots: none matches, or the database does not exist", database)
+		k.warn("check tables and snapshot.tables", "no table of database %s is selected for snapshots: none matches, or the database does not exist", database)
 	default:
-		k.add(Warning, k.spellingOr(ctx, "GRANT SELECT ON "+tablename.Quote(database)+".* TO "+k.c.Diag.AccountName()+";"),
-			"no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", database, k.c.User)
+		k.warn(k.spellingOr(ctx, "GRANT SELECT ON "+tablename.Quote(database)+".* TO "+k.Diag.AccountName()+";"),
+			"no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", database, k.User)
 	}
 }
 
@@ -126,9 +126,9 @@ func (k *inspection) commitVisibility() {
 	switch {
 	case problem == "":
 	case k.sv.Dialect().Version < 50706:
-		k.add(Warning, remedy, "%s: a commit that takes over a second can make a snapshot publish an outdated row", problem)
+		k.warn(remedy, "%s: a commit that takes over a second can make a snapshot publish an outdated row", problem)
 	default:
-		k.add(Warning, remedy, "%s: each snapshot chunk waits for a moment without commits", problem)
+		k.warn(remedy, "%s: each snapshot chunk waits for a moment without commits", problem)
 	}
 }
 

@@ -28,8 +28,8 @@ func (k *inspection) tables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	filter := k.c.tables(k.sv)
-	missingGrants := privileges.MissingGrants(filter, filter, k.c.Diag.AccountName())
+	filter := k.captured(k.sv)
+	missingGrants := privileges.MissingGrants(filter, filter, k.Diag.AccountName())
 	namesGrantedDatabases := len(filter.Schemas()) > 0 && len(missingGrants) == 0
 	var captured []tablename.Name
 	seesTables := false
@@ -44,13 +44,13 @@ func (k *inspection) tables(ctx context.Context) error {
 	for _, pattern := range unmet {
 		switch {
 		case slices.Contains(views, pattern):
-			k.add(Warning, ViewHint, "tables: %s matches a view, but no table", pattern)
+			k.warn(ViewHint, "tables: %s matches a view, but no table", pattern)
 		case isExclusion(pattern):
-			k.add(Warning, patternHint, "tables: exclusion %s matches no table", pattern)
+			k.warn(patternHint, "tables: exclusion %s matches no table", pattern)
 		case k.s.OnlyEmptyDatabases(ctx, k.sv, pattern):
-			k.add(OK, "", "the database of %s has no tables yet", pattern)
+			k.ok("the database of %s has no tables yet", pattern)
 		case seesTables, namesGrantedDatabases: // otherwise the cause is a missing grant, reported below
-			k.add(Warning, patternHint, "tables: %s matches no table", pattern)
+			k.warn(patternHint, "tables: %s matches no table", pattern)
 		}
 	}
 	if err := k.selectPrivileges(ctx, privileges, captured, missingGrants); err != nil {
@@ -64,17 +64,17 @@ func (k *inspection) tables(ctx context.Context) error {
 
 // historySize checks that the table definitions fit into the schema history.
 func (k *inspection) historySize(ctx context.Context) error {
-	if k.c.SchemaFrom == schema.FromLog {
+	if k.SchemaFrom == schema.FromLog {
 		return nil
 	}
-	cat := k.c.Definitions.Catalog(ctx, k.addr, k.sv)
+	cat := k.Definitions.Catalog(ctx, k.addr, k.sv)
 	defer cat.Close()
 	err := cat.CheckSize()
 	if !errors.Is(err, schema.ErrTooLarge) {
 		return err
 	}
 	if k.sv.Vars["binlog_row_metadata"] == "FULL" {
-		k.add(Warning, "narrow tables to keep the history", "the schema history is too large to save: definitions are looked up again after each restart")
+		k.warn("narrow tables to keep the history", "the schema history is too large to save: definitions are looked up again after each restart")
 	} else {
 		k.failed(err)
 	}
@@ -92,7 +92,7 @@ func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpa
 // server silently omits other tables and columns from information_schema.
 func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Privileges, captured []tablename.Name, missingGrants []string) error {
 	severity, effect := Warning, "types that the binlog does not record (tinyint(1); on MariaDB UUID, INET and JSON) are published as their storage types"
-	if k.c.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
+	if k.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
 		severity, effect = Error, "column names cannot be read, so a change to such a table stops the destination"
 	}
 	var visible []tablefilter.Range
@@ -108,32 +108,32 @@ func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Pr
 	err := k.probe(ctx, uncovered, func(name tablename.Name, err error) {
 		if source.Denied(err) {
 			partial = append(partial, name.String())
-			grants = append(grants, k.c.Diag.GrantOn(name))
+			grants = append(grants, k.Diag.GrantOn(name))
 		}
 	})
 	if err != nil {
 		return err
 	}
 	if len(partial) > 0 {
-		k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on some or all columns of %s: %s", k.c.User, diagnose.Names(partial), effect)
+		k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on some or all columns of %s: %s", k.User, diagnose.Names(partial), effect)
 	}
 	if len(missingGrants) == 0 {
 		return nil
 	}
 	// If each pattern has a visible table, narrower grants may cover all that exist.
-	if !slices.ContainsFunc(k.c.tables(k.sv).Ranges(), func(r tablefilter.Range) bool {
+	if !slices.ContainsFunc(k.captured(k.sv).Ranges(), func(r tablefilter.Range) bool {
 		return !privileges.CanRead(r) && !slices.ContainsFunc(visible, r.Meets)
 	}) {
 		severity = Warning
 	}
-	k.problem(severity, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(missingGrants)), "user %s lacks SELECT on tables that the patterns can match: %s", k.c.User, effect)
+	k.problem(severity, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(missingGrants)), "user %s lacks SELECT on tables that the patterns can match: %s", k.User, effect)
 	return nil
 }
 
 // spellingOr returns grants, unless a pattern has a database's name in the wrong letter case. No grant would help then.
 func (k *inspection) spellingOr(ctx context.Context, grants string) string {
 	visible, _ := k.s.Databases(ctx) // without them, the grants are the best advice
-	for _, written := range k.c.Tables.Schemas() {
+	for _, written := range k.Tables.Schemas() {
 		i := slices.IndexFunc(visible, func(name string) bool { return strings.EqualFold(name, written) })
 		if i >= 0 && !k.sv.Caseless() && !slices.Contains(visible, written) && strings.Contains(grants, tablename.Quote(written)+".") {
 			return fmt.Sprintf("write %s instead of %s in tables; the source's names are case-sensitive", visible[i], written)
@@ -150,7 +150,7 @@ func firstGrants(grants []string) string {
 // logging the changed rows.
 func (k *inspection) cascades(ctx context.Context) error {
 	var parents, hidden []cascade.Denial
-	graph, err := k.c.Definitions.UnloggedCascades(ctx, k.s, k.sv, func(_ *source.SQLSession, d cascade.Denial) {
+	graph, err := k.Definitions.UnloggedCascades(ctx, k.s, k.sv, func(_ *source.SQLSession, d cascade.Denial) {
 		if d.Readable {
 			hidden = append(hidden, d)
 		} else {
@@ -164,18 +164,18 @@ func (k *inspection) cascades(ctx context.Context) error {
 	k.deniedKeys(hidden, "column grants hide foreign keys, so cascades into these tables go unnoticed")
 	var affected []string
 	for _, key := range graph.All {
-		if k.c.tables(k.sv).MatchName(key.Child) {
+		if k.captured(k.sv).MatchName(key.Child) {
 			affected = append(affected, key.Child.String())
 		}
 	}
-	if len(affected) == 0 || k.c.RepairsCascades {
+	if len(affected) == 0 || k.RepairsCascades {
 		return nil
 	}
 	condition := ""
 	if catalog.LogsCascades(k.sv) {
 		condition = "unless this replica's primary logs them, "
 	}
-	k.add(Warning, "set auto_repair: true on the sinks, or change the child rows with explicit statements",
+	k.warn("set auto_repair: true on the sinks, or change the child rows with explicit statements",
 		"%srows changed by foreign key cascades (CASCADE, SET NULL) are not in the binlog and are not published: %s", condition, diagnose.Names(slices.Compact(affected)))
 	return nil
 }
@@ -184,9 +184,9 @@ func (k *inspection) deniedKeys(denials []cascade.Denial, problem string) {
 	var tables, grants []string
 	for _, d := range denials {
 		tables = append(tables, d.Table.String())
-		grants = append(grants, d.Grant(k.c.Diag.AccountName()))
+		grants = append(grants, d.Grant(k.Diag.AccountName()))
 	}
 	if len(tables) > 0 {
-		k.add(Warning, firstGrants(grants)+"; then restart binlogmq", "%s: %s", problem, diagnose.Names(tables))
+		k.warn(firstGrants(grants)+"; then restart binlogmq", "%s: %s", problem, diagnose.Names(tables))
 	}
 }

@@ -10,13 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// tableWarner compares the table patterns and grants with one server's tables.
-type tableWarner struct {
-	c  *Checker
-	s  *source.SQLSession
-	sv *source.Server
-}
-
 // WarnAboutTables logs likely mistakes in table patterns and grants. It uses
 // its own session, because old servers list tables slowly.
 func (c *Checker) WarnAboutTables(ctx context.Context, addr string, sv *source.Server) {
@@ -24,8 +17,8 @@ func (c *Checker) WarnAboutTables(ctx context.Context, addr string, sv *source.S
 	if err == nil {
 		defer s.Close()
 		s.Timeout = source.CatalogTimeout
-		w := &tableWarner{c, s, sv}
-		err = errors.Join(w.missingSelect(ctx), w.nothingCaptured(ctx))
+		k := &inspection{Checker: c, addr: addr, s: s, sv: sv}
+		err = errors.Join(k.missingSelect(ctx), k.nothingCaptured(ctx))
 	}
 	if err != nil {
 		c.Log.Debug("could not check table patterns", "error", err)
@@ -34,28 +27,28 @@ func (c *Checker) WarnAboutTables(ctx context.Context, addr string, sv *source.S
 
 // missingSelect covers the one case in which a missing grant changes values
 // without stopping the reader: MariaDB logs UUID and INET columns as binary.
-func (w *tableWarner) missingSelect(ctx context.Context) error {
-	if !w.sv.MariaDB || w.sv.Vars["binlog_row_metadata"] != "FULL" {
+func (k *inspection) missingSelect(ctx context.Context) error {
+	if !k.sv.MariaDB || k.sv.Vars["binlog_row_metadata"] != "FULL" {
 		return nil
 	}
-	privileges, err := w.s.Privileges(ctx, w.sv)
+	privileges, err := k.s.Privileges(ctx, k.sv)
 	if err != nil {
 		return err
 	}
-	tables := w.c.tables(w.sv)
-	if grants := privileges.MissingGrants(tables, tables, w.c.Diag.AccountName()); len(grants) > 0 {
-		logonce.Warn(w.c.Log, "account lacks SELECT on captured tables", "user", w.c.User,
+	tables := k.captured(k.sv)
+	if grants := privileges.MissingGrants(tables, tables, k.Diag.AccountName()); len(grants) > 0 {
+		logonce.Warn(k.Log, "account lacks SELECT on captured tables", "user", k.User,
 			"hint", "their UUID, INET4 and INET6 columns are published as raw bytes; run on the source: "+firstGrants(grants))
 	}
 	return nil
 }
 
 // nothingCaptured distinguishes wrong patterns from an idle source.
-func (w *tableWarner) nothingCaptured(ctx context.Context) error {
-	tables := w.c.tables(w.sv)
-	captures, sees, err := w.captures(ctx, tables)
-	if err == nil && !captures && sees && !w.s.OnlyEmptyDatabases(ctx, w.sv, tables.Patterns()...) {
-		logonce.Warn(w.c.Log, "no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", w.c.User,
+func (k *inspection) nothingCaptured(ctx context.Context) error {
+	tables := k.captured(k.sv)
+	captures, sees, err := k.captures(ctx, tables)
+	if err == nil && !captures && sees && !k.s.OnlyEmptyDatabases(ctx, k.sv, tables.Patterns()...) {
+		logonce.Warn(k.Log, "no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", k.User,
 			"hint", "run `binlogmq check` to see which patterns match nothing")
 	}
 	return err
@@ -68,8 +61,8 @@ const mostViews = 100
 // captures reports whether an existing table is captured and whether the
 // account sees any user table. It lists only names, one database at a time, so
 // that old servers need not open every table.
-func (w *tableWarner) captures(ctx context.Context, tables *tablefilter.Filter) (captures, sees bool, err error) {
-	r, err := w.s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
+func (k *inspection) captures(ctx context.Context, tables *tablefilter.Filter) (captures, sees bool, err error) {
+	r, err := k.s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
 	if err != nil {
 		return false, false, err
 	}
@@ -80,7 +73,7 @@ func (w *tableWarner) captures(ctx context.Context, tables *tablefilter.Filter) 
 			continue
 		}
 		var names []string
-		if err := w.s.Each(ctx, list+source.Literal(schema), func(name string) bool {
+		if err := k.s.Each(ctx, list+source.Literal(schema), func(name string) bool {
 			sees = sees || !tablefilter.IsSystem(schema)
 			if tables.Match(schema, name) {
 				names = append(names, name)
@@ -93,7 +86,7 @@ func (w *tableWarner) captures(ctx context.Context, tables *tablefilter.Filter) 
 			return true, sees, nil
 		}
 		for _, name := range names {
-			r, err := w.s.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(schema)+" AND TABLE_NAME="+source.Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')")
+			r, err := k.s.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(schema)+" AND TABLE_NAME="+source.Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')")
 			if err != nil || r.Rows() > 0 {
 				return err == nil, sees, err
 			}
@@ -101,7 +94,7 @@ func (w *tableWarner) captures(ctx context.Context, tables *tablefilter.Filter) 
 	}
 	for i := 0; i < r.Rows() && !sees; i++ {
 		if schema := r.Text(i, 0); !tables.MatchSchema(schema) && !tablefilter.IsSystem(schema) {
-			found, err := w.s.Query(ctx, list+source.Literal(schema)+" LIMIT 1")
+			found, err := k.s.Query(ctx, list+source.Literal(schema)+" LIMIT 1")
 			if err != nil {
 				return false, false, err
 			}

@@ -51,7 +51,7 @@ func (p *Prover) Anonymous(ctx context.Context, pos event.Position, later func()
 // A transaction counts from before it is logged.
 func (p *Prover) Pending(ctx context.Context) (uint64, error) {
 	// Without GLOBAL, the server does not add up the counters of all sessions.
-	count, err := p.Query.value(ctx, "SHOW STATUS LIKE 'Ongoing_anonymous_transaction_count'")
+	count, err := p.Query.Value(ctx, "SHOW STATUS LIKE 'Ongoing_anonymous_transaction_count'")
 	if err != nil {
 		return 0, err
 	}
@@ -65,7 +65,7 @@ func (p *Prover) ordersCommits(ctx context.Context) (bool, error) {
 	if time.Since(p.orderedAt) < settingLifetime {
 		return true, nil
 	}
-	ordered, err := p.Query.value(ctx, "SELECT @@GLOBAL.binlog_order_commits")
+	ordered, err := p.Query.Value(ctx, "SELECT @@GLOBAL.binlog_order_commits")
 	if ordered == "1" {
 		p.orderedAt = time.Now()
 	}

@@ -30,7 +30,7 @@ func (p *Prover) Committed(ctx context.Context, awaited event.GTIDSet) (event.GT
 		// The hint overrides a server's limit for queries, which may be shorter than the wait.
 		sql = fmt.Sprintf("SELECT /*+ MAX_EXECUTION_TIME(60000) */ WAIT_FOR_EXECUTED_GTID_SET('%s', %.0f), @@GLOBAL.gtid_executed", awaited.String(), LongestQuestion.Seconds())
 	}
-	text, err := p.Query.value(ctx, sql)
+	text, err := p.Query.Value(ctx, sql)
 	if err != nil {
 		return event.GTIDSet{}, err
 	}
@@ -61,7 +61,7 @@ func (p *Prover) owned(ctx context.Context) error {
 // Owned returns MySQL's transactions in progress. A transaction owns its GTID from before
 // it is logged until after it has committed.
 func Owned(ctx context.Context, query Query) (event.GTIDSet, error) {
-	text, err := query.value(ctx, "SELECT @@GLOBAL.gtid_owned")
+	text, err := query.Value(ctx, "SELECT @@GLOBAL.gtid_owned")
 	if err != nil {
 		return event.GTIDSet{}, err
 	}

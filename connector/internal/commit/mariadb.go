@@ -18,7 +18,7 @@ const (
 
 // Logged returns MariaDB's GTID state, which includes uncommitted transactions. It does not need the binlog's lock.
 func (p *Prover) Logged(ctx context.Context) (event.GTIDSet, error) {
-	text, err := p.Query.value(ctx, "SELECT @@GLOBAL.gtid_binlog_state")
+	text, err := p.Query.Value(ctx, "SELECT @@GLOBAL.gtid_binlog_state")
 	if err != nil {
 		return event.GTIDSet{}, err
 	}

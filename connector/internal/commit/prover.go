@@ -14,8 +14,8 @@ var ErrNoEvidence = errors.New("the server does not report pending commits")
 // Query runs a statement, and returns its rows with "" for NULL.
 type Query func(ctx context.Context, sql string) ([][]string, error)
 
-// value returns the last column of the first row, or "" without rows.
-func (q Query) value(ctx context.Context, sql string) (string, error) {
+// Value returns the last column of the first row, or "" without rows.
+func (q Query) Value(ctx context.Context, sql string) (string, error) {
 	rows, err := q(ctx, sql)
 	if len(rows) == 0 {
 		return "", err

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 const (
@@ -76,5 +78,5 @@ func (t *task) end() {
 	t.list.mu.Lock()
 	defer t.list.mu.Unlock()
 	t.timer.Stop()
-	t.list.running = slices.DeleteFunc(t.list.running, func(other *task) bool { return other == t })
+	t.list.running = lists.Delete(t.list.running, t)
 }

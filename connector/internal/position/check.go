@@ -260,7 +260,7 @@ func (b *Binlog) CheckUnlogged(ctx context.Context, read event.GTIDSet) (lost ev
 		}
 		return lost, err
 	}
-	first, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, files[0].Name)
+	first, err := b.readHeader(ctx, files[0].Name)
 	if err != nil {
 		return lost, withoutServerError(err)
 	}

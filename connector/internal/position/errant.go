@@ -73,7 +73,7 @@ func (e *errantSearch) start(ctx context.Context) (*event.Position, error) {
 		return new(startOf(file)), nil
 	}
 	// MySQL skips the read transactions much faster than it sends them.
-	header, err := e.Dumps.ReadHeader(ctx, e.s.Address, e.sv, file)
+	header, err := e.readHeader(ctx, file)
 	from := startOf(file)
 	from.GTIDs = e.read.Subtract(e.last).Union(header.Before)
 	return &from, err

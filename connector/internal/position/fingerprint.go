@@ -36,7 +36,7 @@ func (b *Binlog) fingerprint(ctx context.Context, pos *event.Position, ignored e
 	if i < 0 || pos.ServerUUID != b.sv.UUID {
 		return f, err
 	}
-	header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, pos.File)
+	header, err := b.readHeader(ctx, pos.File)
 	budget := uint64(searchForStamp)
 	if pos.ByFile && b.Failover {
 		budget = searchForFailoverStamp
@@ -106,7 +106,7 @@ func (b *Binlog) compareFiles(ctx context.Context, pos *event.Position, files []
 		return false, fmt.Sprintf("%s has %d bytes", want.File, size), nil
 	}
 	if was := pos.Fingerprint.Created; was != 0 && source.SizeOf(files, pos.File) > 0 {
-		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, pos.File)
+		header, err := b.readHeader(ctx, pos.File)
 		if err != nil {
 			return false, "", withoutServerError(err)
 		}
@@ -241,7 +241,7 @@ func (b *Binlog) newestFile(ctx context.Context, accept func(before event.GTIDSe
 		return "", err
 	}
 	i, err := lastAccepted(files, func(file string) (bool, error) {
-		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, file)
+		header, err := b.readHeader(ctx, file)
 		return err == nil && accept(header.Before), err
 	})
 	if err != nil || i < 0 {

@@ -47,7 +47,7 @@ func (b *Binlog) firstGTID(ctx context.Context) (pos event.Position, first event
 	if file == "" {
 		return pos, first, err
 	}
-	for step, err := range b.Dumps.Events(ctx, b.scan(event.Position{File: file, Offset: 4})) {
+	for step, err := range b.Dumps.Events(ctx, b.scan(startOf(file))) {
 		if err != nil {
 			return pos, first, err
 		}

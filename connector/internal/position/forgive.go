@@ -217,14 +217,14 @@ func (b *Binlog) startOfSet(ctx context.Context, set event.GTIDSet, since int64)
 	oldest := lastFiles(files[:last+1], searchForLocalWrites)[0].Name
 	files = files[indexOf(files, oldest):]
 	first, err := lastAccepted(files, func(file string) (bool, error) {
-		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, file)
+		header, err := b.readHeader(ctx, file)
 		return int64(header.Created) < since/1e6, err
 	})
 	if err != nil {
 		return from, err
 	}
 	from = startOf(files[max(first, 0)].Name)
-	header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, from.File)
+	header, err := b.readHeader(ctx, from.File)
 	if err != nil {
 		return from, err
 	}

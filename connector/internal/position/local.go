@@ -80,7 +80,7 @@ func (o *originSearch) filesBeforeMatch(ctx context.Context, budget uint64) ([]s
 	files = lastFiles(files, budget)
 	covered := time.UnixMicro(min(o.wanted().Commit, o.read.Since)).Add(-clockSkew)
 	i, err := lastAccepted(files, func(file string) (bool, error) {
-		header, err := o.Dumps.ReadHeader(ctx, o.s.Address, o.sv, file)
+		header, err := o.readHeader(ctx, file)
 		return err == nil && int64(header.Created) < covered.Unix(), withoutServerError(err)
 	})
 	return files[max(i, 0):], err

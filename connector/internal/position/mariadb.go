@@ -69,7 +69,7 @@ func (b *Binlog) lastLogged(ctx context.Context, g event.GTID, read event.GTIDSe
 	if file == "" {
 		return g, err // the dump reports a purge
 	}
-	for step, err := range b.Dumps.Events(ctx, b.scan(event.Position{File: file, Offset: 4})) {
+	for step, err := range b.Dumps.Events(ctx, b.scan(startOf(file))) {
 		if err != nil {
 			return logged, err
 		}

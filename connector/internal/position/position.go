@@ -48,3 +48,7 @@ func (b *Binlog) captured() *tablefilter.Filter { return b.Tables.For(b.sv.Casel
 func (b *Binlog) scan(from event.Position) dump.Scan {
 	return dump.Scan{Address: b.s.Address, Server: b.sv, From: from}
 }
+
+func (b *Binlog) readHeader(ctx context.Context, file string) (dump.FileHeader, error) {
+	return b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, file)
+}

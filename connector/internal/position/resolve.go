@@ -153,7 +153,7 @@ func (r *Resolver) resolveTime(ctx context.Context, t time.Time) (event.Position
 			return true
 		}
 		var header dump.FileHeader
-		header, failed = r.Dumps.ReadHeader(ctx, r.s.Address, r.sv, files[i].Name)
+		header, failed = r.readHeader(ctx, files[i].Name)
 		return int64(header.Created) >= t.Unix()
 	})
 	if failed != nil {

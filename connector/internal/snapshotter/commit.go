@@ -3,13 +3,13 @@ package snapshotter
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // The functions in this file run on the stream's goroutine.
@@ -193,5 +193,5 @@ func (t *task) skipTable() error {
 
 func (t *task) deactivate(finished bool) {
 	t.finished[t.table.name] = finished
-	t.active = slices.DeleteFunc(t.active, func(other *table) bool { return other == t.table })
+	t.active = lists.Delete(t.active, t.table)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
@@ -103,7 +104,7 @@ func (j *job) includeDenied(ctx context.Context, reader Reader, source *Source, 
 	denied, err := reader.Denied(ctx, source.End.ServerUUID, hidden)
 	for name, grant := range denied {
 		visible = append(visible, name)
-		grants = slices.DeleteFunc(grants, func(g string) bool { return g == grant })
+		grants = lists.Delete(grants, grant)
 	}
 	slices.SortFunc(visible, tablename.Compare)
 	return visible, grants, err

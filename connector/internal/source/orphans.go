@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 const (
@@ -75,7 +77,7 @@ func (o *Owner) update(s *SQLSession, f func(*orphans)) {
 
 // opened protects a new session, which after a restart of the server may have a closed one's ID.
 func (o *Owner) opened(s *SQLSession) {
-	o.update(s, func(on *orphans) { on.closed = without(on.closed, s.id) })
+	o.update(s, func(on *orphans) { on.closed = lists.Without(on.closed, s.id) })
 }
 
 func (o *Owner) closed(s *SQLSession) {
@@ -83,12 +85,7 @@ func (o *Owner) closed(s *SQLSession) {
 }
 
 func (o *Owner) doubt(s *SQLSession) {
-	o.update(s, func(on *orphans) { on.doubted = append(without(on.doubted, s), s) })
-}
-
-// without returns a copy of list that lacks the unwanted values.
-func without[T comparable](list []T, unwanted ...T) []T {
-	return slices.DeleteFunc(slices.Clone(list), func(v T) bool { return slices.Contains(unwanted, v) })
+	o.update(s, func(on *orphans) { on.doubted = append(lists.Without(on.doubted, s), s) })
 }
 
 // setMarked takes or releases the session's mark. Other sessions have none, because MariaDB and
@@ -129,8 +126,8 @@ func (s *SQLSession) endOrphans(ctx context.Context) error {
 		return err
 	}
 	s.owner.update(s, func(on *orphans) {
-		on.closed = without(on.closed, due.closed...)
-		on.doubted = without(on.doubted, due.doubted...)
+		on.closed = lists.Without(on.closed, due.closed...)
+		on.doubted = lists.Without(on.doubted, due.doubted...)
 		if !active || time.Since(on.since) > formerPatience {
 			on.former = nil
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -125,10 +126,7 @@ func (c Channel) Running() bool { return c.Applying && c.Receiving }
 
 // Stopped returns the first channel that is not running, or nil.
 func (r Replication) Stopped() *Channel {
-	if i := slices.IndexFunc(r.Channels, func(c Channel) bool { return !c.Running() }); i >= 0 {
-		return &r.Channels[i]
-	}
-	return nil
+	return lists.Find(r.Channels, func(c Channel) bool { return !c.Running() })
 }
 
 // Delay returns the largest known delay of a channel.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
@@ -88,7 +88,7 @@ func (s *SQLSession) CapturedDatabases(ctx context.Context, sv *Server, tables *
 	err = s.Each(ctx, "SHOW DATABASES", add)
 	for _, r := range tables.Ranges() {
 		name, _ := r.Names()
-		if !r.IgnoresCase() || !slices.ContainsFunc(names, func(existing string) bool { return strings.EqualFold(existing, name) }) {
+		if !r.IgnoresCase() || !lists.ContainsFold(names, name) {
 			add(name)
 		}
 	}

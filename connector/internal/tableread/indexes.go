@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -41,7 +42,7 @@ func (r *Reader) Indexes(ctx context.Context, columns map[tablename.Name][]strin
 // serves reports whether an index begins with all of some columns, or is unique in a part of them.
 func serves(index []string, unique bool, columns []string) bool {
 	for i, part := range index {
-		if !slices.ContainsFunc(columns, func(c string) bool { return strings.EqualFold(c, part) }) {
+		if !lists.ContainsFold(columns, part) {
 			return i == len(columns)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
+	"github.com/binlogmq/binlogmq/connector/internal/commit"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
@@ -68,11 +69,7 @@ func (l *link) Query(ctx context.Context, sql string) ([][]string, error) {
 
 // queryValue returns the last column of the first row, or "" without rows.
 func queryValue(ctx context.Context, l *link, sql string) (string, error) {
-	rows, err := l.Query(ctx, sql)
-	if len(rows) == 0 {
-		return "", err
-	}
-	return rows[0][len(rows[0])-1], err
+	return commit.Query(l.Query).Value(ctx, sql)
 }
 
 // apply runs a SET statement, unless it is in effect.
