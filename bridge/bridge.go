@@ -145,7 +145,7 @@ func (b *Bridge) Run(ctx context.Context) error {
 		}
 	}
 	b.cutNow()
-	b.saved.allowCheckpoints(false)
+	b.saved.stopCheckpoints()
 	wg.Wait()
 	if b.result = cmp.Or(err, b.sourceErr); b.result == nil {
 		b.session.Store(nil) // partly processed batches are redelivered at the next start

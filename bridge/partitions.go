@@ -19,7 +19,7 @@ func (b *Bridge) repartition(ctx context.Context, re *repartitionError) error {
 	var st *State
 	b.saved.read(func(current *State) { st = current.clone() })
 	was := st.Epoch
-	b.saved.allowCheckpoints(false)
+	b.saved.stopCheckpoints()
 	if err := b.topics.reportResized(ctx, re.topic, re.was, re.now); err != nil {
 		return err
 	}

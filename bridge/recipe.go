@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/bridge/transform"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 )
 
@@ -35,7 +37,7 @@ func (o *Options) recipe() *Recipe {
 		r.DDL = ""
 	}
 	if o.DDLTopic == "" {
-		r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), func(h string) bool { return h == headername.Tables })
+		r.Headers = lists.Without(r.Headers, headername.Tables)
 	}
 	if o.Rules.IsZero() {
 		r.Rules = transform.Rules{ByName: o.Rules.ByName}
@@ -152,4 +154,9 @@ func (r *Recipe) Follow(o *Options) error {
 		return fmt.Errorf("%w: computed fingerprint %s differs from saved fingerprint %s", ErrRecipe, got, r.fingerprint())
 	}
 	return nil
+}
+
+// FilterPatterns returns the patterns of Filter, as they are written.
+func (r *Recipe) FilterPatterns() []string {
+	return strings.FieldsFunc(r.Filter, func(c rune) bool { return c == ',' })
 }

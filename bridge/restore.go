@@ -17,7 +17,7 @@ import (
 // knows what is saved.
 func (b *Bridge) load(ctx, hard context.Context) error {
 	defer stuck.Wait(ctx).End() // for the broker, about any number of topics
-	b.saved.allowCheckpoints(false)
+	b.saved.stopCheckpoints()
 	cursor, st, err := b.readCursor(ctx)
 	if err != nil {
 		return err

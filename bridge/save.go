@@ -23,7 +23,7 @@ type savedState struct {
 	// ackMu keeps the cursor from moving while a state is encoded and saved. It is
 	// taken before mu.
 	ackMu       sync.Mutex
-	checkpoints bool                      // see allowCheckpoints
+	checkpoints bool                      // see stopCheckpoints
 	mark        int64                     // of the batch being acknowledged
 	counts      *encode.TransactionCounts // likewise
 	sent        []byte                    // buffer of the states that are passed to the client
@@ -123,12 +123,12 @@ func (s *savedState) checkpoint(ctx context.Context) error {
 	return s.saveChanges(ctx)
 }
 
-// allowCheckpoints is off while the sink's state and the bridge's may belong to
+// stopCheckpoints turns them off while the sink's state and the bridge's may belong to
 // different epochs, and after Run.
-func (s *savedState) allowCheckpoints(allow bool) {
+func (s *savedState) stopCheckpoints() {
 	s.ackMu.Lock()
 	defer s.ackMu.Unlock()
-	s.checkpoints = allow
+	s.checkpoints = false
 }
 
 func (s *savedState) checkpointsAllowed() bool {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
@@ -75,7 +76,7 @@ type MessageLayout struct {
 
 // KeysMove reports whether an update can move a message key to another partition.
 func (l MessageLayout) KeysMove() bool {
-	return len(l.Key) > 0 && slices.ContainsFunc(l.PartitionColumns, func(i int) bool { return !slices.Contains(l.Key, i) })
+	return len(l.Key) > 0 && !lists.ContainsAll(l.Key, l.PartitionColumns)
 }
 
 // MessageLayout applies the rules to a table.

@@ -20,7 +20,6 @@ const (
 	MaxSubIndex = 1<<10 - 1
 
 	partRoom = len(headername.Part) + len("1023/1023") + 16 // which Framed adds for a header
-	stubRoom = len(headername.Stub) + codec.SumLen + 16
 )
 
 // raiseLimitRemedy includes a setting, because an epoch keeps a topic's first limit.

@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/common/types"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 )
 
@@ -30,8 +31,8 @@ func (f *Filter) Warnings() []Warning {
 const maxWarnings = 5
 
 func (b *binder) warn(w Warning) {
-	if len(b.warnings) < maxWarnings && !slices.Contains(b.warnings, w) {
-		b.warnings = append(b.warnings, w)
+	if len(b.warnings) < maxWarnings {
+		b.warnings = lists.AppendNew(b.warnings, w)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // A generated column can repeat a hidden value, as LOWER(email) does. So it is removed if one
@@ -64,7 +65,7 @@ func (p *Program) generatedColumns(t *event.Table) (found []generatedColumn) {
 				found = append(found, generatedColumn{name, input, how})
 			} else if !p.keeps(t, input) {
 				// A column that has become a plain one keeps its values when this input is redefined.
-				inputs = appendNew(inputs, inputsOf(input, true))
+				inputs = lists.AppendNew(inputs, inputsOf(input, true)...)
 			}
 		}
 	}
@@ -81,15 +82,6 @@ func spelledAsIn(t *event.Table, names []string) (spelled []string) {
 		spelled = append(spelled, name)
 	}
 	return spelled
-}
-
-func appendNew(list, items []string) []string {
-	for _, item := range items {
-		if !slices.Contains(list, item) {
-			list = append(list, item)
-		}
-	}
-	return list
 }
 
 // namedTreatment returns what the rules say about a column, which t need not have.

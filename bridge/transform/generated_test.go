@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
@@ -153,7 +154,7 @@ func (m *generatedModel) newName() string {
 func (m *generatedModel) isOrdinary(name string) bool {
 	reached := []string{name}
 	for i := 0; i < len(reached); i++ {
-		reached = appendNew(reached, m.sources[reached[i]])
+		reached = lists.AppendNew(reached, m.sources[reached[i]]...)
 	}
 	return !slices.Contains(reached, "ssn")
 }

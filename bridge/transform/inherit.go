@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -165,9 +166,7 @@ func (p *Program) Inherited(t *event.Table) (notes []string) {
 		if s.guessed {
 			note += guessNote
 		}
-		if !slices.Contains(notes, note) {
-			notes = append(notes, note)
-		}
+		notes = lists.AppendNew(notes, note)
 	}
 	return notes
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
@@ -23,8 +24,8 @@ func (p *Program) inheritedRules(t *event.Table) (all []*entry) {
 	}
 	if _, inherited := p.rulesOf(t); len(inherited) > 0 {
 		for s := range p.inheritedSelectors(t) {
-			if slices.Contains(inherited, s.rule) && !slices.Contains(all, &s.rule.entry) {
-				all = append(all, &s.rule.entry)
+			if slices.Contains(inherited, s.rule) {
+				all = lists.AppendNew(all, &s.rule.entry)
 			}
 		}
 	}
@@ -66,7 +67,7 @@ type Releases struct{ before, after []*Program }
 // NewReleases returns nil if the edit adds no entry with inherit: false, or a rule is invalid.
 func NewReleases(before, after Rules) *Releases {
 	known := releasePatterns(before)
-	if !slices.ContainsFunc(releasePatterns(after), func(pattern string) bool { return !slices.Contains(known, pattern) }) {
+	if lists.ContainsAll(known, releasePatterns(after)) {
 		return nil
 	}
 	r := &Releases{before: outlines(before), after: outlines(after)}

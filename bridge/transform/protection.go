@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -120,7 +121,7 @@ func (p *Program) hasColumnRule(t *event.Table, column string) bool {
 
 func (p *Program) hasCondition(t *event.Table, column string) bool {
 	return p.acceptsLoss(t) || p.releasedFromFilters(t) || slices.ContainsFunc(p.filtersOf(t), func(r *filterRule) bool {
-		return slices.ContainsFunc(r.columns, func(name string) bool { return strings.EqualFold(name, column) })
+		return lists.ContainsFold(r.columns, column)
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 // leaders connects to the advertised addresses to which the sink would publish. It returns
 // false if none of them answers.
 func (c *checker) leaders(topics []string) bool {
-	res, err := askMetadata(c.ctx, c.s.admin, append([]string{}, topics...)) // a nil list would mean all
+	res, err := askMetadata(c.ctx, c.admin, append([]string{}, topics...)) // a nil list would mean all
 	if err != nil {
 		return true // the check of the topics asks again, and reports it
 	}
@@ -22,7 +22,7 @@ func (c *checker) leaders(topics []string) bool {
 	errs := make([]error, len(addrs))
 	var dials sync.WaitGroup
 	for i, addr := range addrs {
-		dials.Go(func() { errs[i] = c.s.logs.conns.With(c.ctx, addr, func(*wire.Conn) error { return nil }) })
+		dials.Go(func() { errs[i] = c.logs.conns.With(c.ctx, addr, func(*wire.Conn) error { return nil }) })
 	}
 	dials.Wait()
 	silence.Progress(c.ctx)

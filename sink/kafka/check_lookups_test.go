@@ -40,7 +40,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 }
 
 func TestCheckNamesAMissingCompactionLag(t *testing.T) {
-	c := &checker{s: newSink(t, Options{Brokers: fakeCluster(t).ListenAddrs(), Mirror: true})}
+	c := &checker{Sink: newSink(t, Options{Brokers: fakeCluster(t).ListenAddrs(), Mirror: true})}
 	c.compactionLag("t", map[string]string{configCleanup: "compact"})
 	if found := fmt.Sprint(c.found); !strings.Contains(found, "does not support min.compaction.lag.ms") {
 		t.Error(found)

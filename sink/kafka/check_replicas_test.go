@@ -36,7 +36,7 @@ func TestCheckAdvisesAThirdReplica(t *testing.T) {
 			nodes = append(nodes, id)
 		}
 		partition := metadata.ResponsePartition{ReplicaNodes: nodes[:c.replicas], IsrNodes: nodes[:c.replicas]}
-		k := &checker{s: s, ctx: ctxFor(t, patience)}
+		k := &checker{Sink: s, ctx: ctxFor(t, patience)}
 		k.topic(res, &metadata.ResponseTopic{Name: fmt.Sprint("t", c.minISR), Partitions: []metadata.ResponsePartition{partition}, TopicAuthorizedOperations: operationsUnknown})
 		if found := fmt.Sprint(k.found); !strings.Contains(found, c.want) || strings.Contains(found, c.unwanted) {
 			t.Errorf("%+v: %s", c, found)

@@ -52,7 +52,7 @@ func (ses *session) reportUnkept(ctx context.Context, t *topicLanes) error {
 // keep all messages. contents maps each such topic to a description of those
 // messages, for example "DDL statements". It changes nothing.
 func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding {
-	c := &checker{s: s, ctx: ctx}
+	c := &checker{Sink: s, ctx: ctx}
 	for _, name := range slices.Sorted(maps.Keys(contents)) {
 		configs, err := s.describeOnce(ctx, name, configCleanup)
 		var code *wire.Error
@@ -63,7 +63,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 			c.fail(errcode.KafkaCompactedTopic, "topic "+name, "the topic is compacted, so Kafka will reject or discard "+contents[name],
 				s.commands.alter(name, configCleanup+"=delete"))
 		case err != nil && *s.o.Topics.Create && compacts(s.topicAdmin.configured(name).Configs):
-			c.add(sink.SeverityWarning, "topic "+name,
+			c.warn("topic "+name,
 				"a compacted topic would reject or discard "+contents[name]+", so binlogmq creates this one with cleanup.policy=delete, despite kafka.topics.configs",
 				"make sure that retention.ms is long enough for its consumers")
 		}

@@ -10,8 +10,6 @@ import (
 
 	"github.com/segmentio/kafka-go/protocol/createtopics"
 	"github.com/segmentio/kafka-go/protocol/metadata"
-
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 const (
@@ -83,9 +81,9 @@ func (ta *topicAdmin) defaultLags(ctx context.Context, meta *metadata.Response, 
 
 // compactionLag warns if an existing topic of a mirror cannot delay its compaction.
 func (c *checker) compactionLag(name string, configs map[string]string) {
-	ta := c.s.topicAdmin
+	ta := c.topicAdmin
 	unsupported := configs[configMinLag] == "" && ta.wantedLag(name, configs) > 0
 	if unsupported && ta.mirrors(name) && compacts(configs) {
-		c.add(sink.SeverityWarning, "topic "+name, lagUnsupported+": "+shortLagRisk, shortLagFix)
+		c.warn("topic "+name, lagUnsupported+": "+shortLagRisk, shortLagFix)
 	}
 }

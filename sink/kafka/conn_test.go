@@ -226,7 +226,7 @@ func TestCheck(t *testing.T) {
 		}
 	})
 	t.Run("more replicas", func(t *testing.T) {
-		k := &checker{s: newSink(t, at([]string{"b:9092"})), ctx: ctx}
+		k := &checker{Sink: newSink(t, at([]string{"b:9092"})), ctx: ctx}
 		res := &metadata.Response{}
 		for _, id := range []int32{7, 5, 6} {
 			res.Brokers = append(res.Brokers, metadata.ResponseBroker{NodeID: id})
@@ -240,13 +240,13 @@ func TestCheck(t *testing.T) {
 		if got := k.replicate(res, topic); got != want {
 			t.Errorf("%s\nwant\n%s", got, want)
 		}
-		k.s = newSink(t, Options{
+		k.Sink = newSink(t, Options{
 			Brokers: []string{"b:9092"}, Delivery: Transactional,
 			Deployment: "test", Destination: "shop", Sink: "out",
 		})
 		for name, want := range map[string]string{
-			"one":               "--topic one --replication-factor 3 --config min.insync.replicas=2",
-			k.s.o.cursorTopic(): "--partitions 1 --config cleanup.policy=compact --replication-factor 3 --config min.insync.replicas=2",
+			"one":             "--topic one --replication-factor 3 --config min.insync.replicas=2",
+			k.o.cursorTopic(): "--partitions 1 --config cleanup.policy=compact --replication-factor 3 --config min.insync.replicas=2",
 		} {
 			if got := k.create(res, name); !strings.Contains(got, want) {
 				t.Errorf("%s\nwant %s", got, want)

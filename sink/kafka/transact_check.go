@@ -18,18 +18,18 @@ const (
 
 // transactions looks at our right to the transactional id.
 func (c *checker) transactions() {
-	id := c.s.o.transactionalID()
+	id := c.o.transactionalID()
 	var tries attempts
 	for {
-		res, err := wire.Ask[*findcoordinator.Response](c.ctx, c.s.admin, &findcoordinator.Request{Key: id, KeyType: coordinatorKey})
+		res, err := wire.Ask[*findcoordinator.Response](c.ctx, c.admin, &findcoordinator.Request{Key: id, KeyType: coordinatorKey})
 		if err == nil && res.ErrorCode == wire.CodeNoError {
 			return
 		}
 		if err == nil {
-			err = transactionError(c.s.commands, "finding the coordinator of", id, res.ErrorCode)
+			err = transactionError(c.commands, "finding the coordinator of", id, res.ErrorCode)
 		}
 		if again, _ := repeatable(err); !again || tries.n == 9 || tries.wait(c.ctx) != nil { // a fresh broker asks for patience
-			c.addError(sink.SeverityError, c.cluster(), err, c.s.commands.grantTransactions(id))
+			c.addError(sink.SeverityError, c.cluster(), err, c.commands.grantTransactions(id))
 			return
 		}
 	}
@@ -38,7 +38,7 @@ func (c *checker) transactions() {
 // affectedVersion warns of releases that lose the ends of transactions.
 func (c *checker) affectedVersion() {
 	if c.level >= kafka43 && c.level <= kafka44 {
-		c.add(sink.SeverityWarning, c.cluster(), "delivery: transactional on brokers of Kafka 4.3 or 4.4: "+lostCommitMarkers,
+		c.warn(c.cluster(), "delivery: transactional on brokers of Kafka 4.3 or 4.4: "+lostCommitMarkers,
 			fmt.Sprintf("keep replication factor %d and min.insync.replicas 2 for every topic and watch for KAFKA_TRANSACTION_HANGING, or use delivery: sequenced", safeReplicas))
 	}
 }
@@ -66,8 +66,8 @@ func (c *checker) underReplicated(res *metadata.Response, where string, replicas
 
 // cursorPolicy makes sure that the cursor topic keeps the cursor.
 func (c *checker) cursorPolicy(name string, conf map[string]string) {
-	if name == c.s.o.cursorTopic() && conf[configCleanup] != "" && conf[configCleanup] != "compact" {
+	if name == c.o.cursorTopic() && conf[configCleanup] != "" && conf[configCleanup] != "compact" {
 		c.fail(errcode.KafkaCursorTopicInvalid, "topic "+name, fmt.Sprintf("the cursor topic has cleanup.policy=%s, so retention would delete the cursor", conf[configCleanup]),
-			c.s.commands.alter(name, configCleanup+"=compact"))
+			c.commands.alter(name, configCleanup+"=compact"))
 	}
 }

@@ -652,7 +652,7 @@ func TestTransactionalCheck(t *testing.T) {
 		t.Errorf("findings %s", found)
 	}
 	for level, warns := range map[int16]bool{kafka43 - 1: false, kafka43: true, kafka44: true, kafka44 + 1: false, 0: false} {
-		k := &checker{s: s, level: level}
+		k := &checker{Sink: s, level: level}
 		if k.affectedVersion(); (len(k.found) == 1 && k.found[0].Severity == sink.SeverityWarning) != warns {
 			t.Errorf("level %d: %+v", level, k.found)
 		}

@@ -75,6 +75,10 @@ func (a *admin) do(ctx context.Context, method, path string, in, out any) error 
 	return nil
 }
 
+func (a *admin) get(ctx context.Context, path string, out any) error {
+	return a.do(ctx, http.MethodGet, path, nil, out)
+}
+
 func (a *admin) roundTrip(ctx context.Context, method, path string, in, out any) error {
 	return a.hosts.try(ctx, func(base string) error { return a.request(ctx, method, base+"/admin/v2/"+path, in, out) })
 }
@@ -155,7 +159,7 @@ func (n topicName) path() string {
 // lookup returns whether the topic exists, and its partition count.
 func (a *admin) lookup(ctx context.Context, n topicName) (exists bool, partitions int, err error) {
 	var meta struct{ Partitions int }
-	err = a.do(ctx, http.MethodGet, n.path()+"/partitions?checkAllowAutoCreation=false", nil, &meta)
+	err = a.get(ctx, n.path()+"/partitions?checkAllowAutoCreation=false", &meta)
 	if isStatus(err, http.StatusNotFound) {
 		return false, 0, nil
 	}
@@ -191,18 +195,18 @@ func (a *admin) restore(ctx context.Context, n topicName, partitions int32) erro
 // enforcesSchema reports whether a topic or namespace, given by its path, is
 // known to enforce schema validation.
 func (a *admin) enforcesSchema(ctx context.Context, path string) (enforced bool) {
-	err := a.do(ctx, http.MethodGet, path+"/schemaValidationEnforced?applied=true", nil, &enforced)
+	err := a.get(ctx, path+"/schemaValidationEnforced?applied=true", &enforced)
 	return err == nil && enforced
 }
 
 // hasSchema reports whether a topic is known to have a schema.
 func (a *admin) hasSchema(ctx context.Context, n topicName) bool {
-	return a.do(ctx, http.MethodGet, "schemas/"+n.namespace+"/"+url.PathEscape(n.local)+"/schema", nil, nil) == nil
+	return a.get(ctx, "schemas/"+n.namespace+"/"+url.PathEscape(n.local)+"/schema", nil) == nil
 }
 
 // maxMessageSize returns the policy that applies to the topic; 0: none.
 func (a *admin) maxMessageSize(ctx context.Context, n topicName) (size int, err error) {
-	err = a.do(ctx, http.MethodGet, n.path()+"/maxMessageSize?applied=true", nil, &size)
+	err = a.get(ctx, n.path()+"/maxMessageSize?applied=true", &size)
 	return size, err
 }
 
@@ -212,7 +216,7 @@ type retention struct {
 }
 
 func (a *admin) retention(ctx context.Context, n topicName) (r retention, err error) {
-	err = a.do(ctx, http.MethodGet, n.path()+"/retention?applied=true", nil, &r)
+	err = a.get(ctx, n.path()+"/retention?applied=true", &r)
 	return r, err
 }
 
@@ -227,7 +231,7 @@ func (a *admin) backlogQuota(ctx context.Context, n topicName) (quotaPolicy, err
 		LimitSize, LimitTime int64
 		Policy               string
 	}
-	err := a.do(ctx, http.MethodGet, n.path()+"/backlogQuotaMap?applied=true", nil, &quotas)
+	err := a.get(ctx, n.path()+"/backlogQuotaMap?applied=true", &quotas)
 	age := quotas["message_age"]
 	return quotaPolicy{
 		backlogLimit: backlogLimit{Time: time.Duration(age.LimitTime) * time.Second, Bytes: quotas["destination_storage"].LimitSize},
@@ -239,9 +243,9 @@ func (a *admin) backlogQuota(ctx context.Context, n topicName) (quotaPolicy, err
 func (a *admin) compacts(ctx context.Context, n topicName) (bool, error) {
 	const policy = "/compactionThreshold?applied=true"
 	var threshold int64
-	err := a.do(ctx, http.MethodGet, n.path()+policy, nil, &threshold)
+	err := a.get(ctx, n.path()+policy, &threshold)
 	if isStatus(err, http.StatusNotFound) || isStatus(err, http.StatusMethodNotAllowed) { // the latter without topic policies
-		err = a.do(ctx, http.MethodGet, "namespaces/"+n.namespace+policy, nil, &threshold)
+		err = a.get(ctx, "namespaces/"+n.namespace+policy, &threshold)
 	}
 	return threshold > 0, err
 }

@@ -22,9 +22,9 @@ import (
 // to one internal topic per namespace and is safe while the sink is running.
 // Checks of policies need AdminURL. The extra topics add to Options.CheckTopics.
 func (s *Sink) Check(ctx context.Context, extra ...string) []sink.Finding {
-	c := &checker{sink: s, opt: &s.opt, admin: s.admin, reached: map[string]bool{}, notAdmin: map[string]bool{}, policies: map[string]namespacePolicies{}}
+	c := &checker{Sink: s, reached: map[string]bool{}, notAdmin: map[string]bool{}, policies: map[string]namespacePolicies{}}
 	if s.opt.tokens() != nil && strings.HasPrefix(s.opt.URL, "pulsar://") {
-		c.add(sink.SeverityWarning, s.opt.URL, "the token is sent unencrypted", "use pulsar+ssl:// and a TLS port")
+		c.warn(s.opt.URL, "the token is sent unencrypted", "use pulsar+ssl:// and a TLS port")
 	}
 	templates := slices.Concat(s.opt.CheckTopics, extra)
 	c.checkTemplates(templates)
@@ -32,7 +32,7 @@ func (s *Sink) Check(ctx context.Context, extra ...string) []sink.Finding {
 	c.topics = topics
 	back, err := s.connect()
 	if err != nil {
-		c.addError(sink.SeverityError, s.opt.URL, err)
+		c.fail(s.opt.URL, err)
 		return c.result(namespaces)
 	}
 	defer back.close()
@@ -50,7 +50,7 @@ func (s *Sink) Check(ctx context.Context, extra ...string) []sink.Finding {
 	}
 	c.checkMissing(ctx, topics)
 	if s.admin == nil {
-		c.add(sink.SeverityWarning, s.opt.URL, "without admin_url, backlog quotas, size limits and other producers are not checked, "+
+		c.warn(s.opt.URL, "without admin_url, backlog quotas, size limits and other producers are not checked, "+
 			"partitioned topics cannot be created, and two-way geo-replication blocks the sink or builds a backlog in the other cluster",
 			"set admin_url to http://BROKER:8080, and use only one-way replication")
 		for _, name := range topics {
@@ -83,9 +83,7 @@ func (s *Sink) Check(ctx context.Context, extra ...string) []sink.Finding {
 
 // checker collects the findings of one call of Check.
 type checker struct {
-	sink     *Sink
-	opt      *Options
-	admin    *admin
+	*Sink
 	topics   []topicName
 	reached  map[string]bool // namespaces that exist and admit the role
 	notAdmin map[string]bool // namespaces that the role may not administer
@@ -93,8 +91,8 @@ type checker struct {
 	findings []sink.Finding
 }
 
-func (c *checker) add(severity finding.Severity, where, what, remedy string) {
-	c.findings = append(c.findings, sink.Finding{Severity: severity, Message: what, Location: where, Fix: remedy})
+func (c *checker) warn(where, what, remedy string) {
+	c.findings = append(c.findings, sink.Finding{Severity: sink.SeverityWarning, Message: what, Location: where, Fix: remedy})
 }
 
 // result returns the findings, with one for each problem that topics or
@@ -113,12 +111,16 @@ func (c *checker) addError(severity finding.Severity, where string, err error) {
 	c.findings = append(c.findings, finding.FromError(severity, where, err))
 }
 
+func (c *checker) warnOf(where string, err error) { c.addError(sink.SeverityWarning, where, err) }
+
+func (c *checker) fail(where string, err error) { c.addError(sink.SeverityError, where, err) }
+
 func (c *checker) checkTemplates(templates []string) {
 	for _, template := range templates {
 		if name, err := parseTopic(template); err != nil {
-			c.addError(sink.SeverityError, template, err)
+			c.fail(template, err)
 		} else if isTemplate(name.namespace) {
-			c.add(sink.SeverityWarning, template, "the namespace depends on the table, so only those of existing tables are checked", "")
+			c.warn(template, "the namespace depends on the table, so only those of existing tables are checked", "")
 		}
 	}
 }
@@ -126,9 +128,9 @@ func (c *checker) checkTemplates(templates []string) {
 // checkAccess tests producing, deduplication and consuming in a namespace. It
 // reports whether the namespace is accessible.
 func (c *checker) checkAccess(ctx context.Context, back backend, ns string) bool {
-	topic, err := c.sink.internalTopic(ctx, back.partitions, newTopicName(ns, dedupTestTopic))
+	topic, err := c.internalTopic(ctx, back.partitions, newTopicName(ns, dedupTestTopic))
 	if err != nil {
-		c.addError(sink.SeverityError, c.opt.URL+" "+ns, explain("cannot access the namespace", err, back.lastError()))
+		c.fail(c.opt.URL+" "+ns, explain("cannot access the namespace", err, back.lastError()))
 		c.reached[ns] = strings.Contains(err.Error(), notAutoCreated)
 		return false
 	}
@@ -147,7 +149,7 @@ func (c *checker) checkAccess(ctx context.Context, back backend, ns string) bool
 	}
 	err = back.scan(ctx, topic, wire.From{Entries: 1}, func(*wire.Stored) error { return nil })
 	if fix := readRemedy(err, ns); fix != "" {
-		c.add(sink.SeverityWarning, ns, "the sink cannot consume, so it cannot detect lost state or verify duplicates after a crash: "+err.Error(), fix)
+		c.warn(ns, "the sink cannot consume, so it cannot detect lost state or verify duplicates after a crash: "+err.Error(), fix)
 	}
 	if c.opt.Hold != nil {
 		c.checkHold(ctx, ns, topic)
@@ -160,13 +162,13 @@ func (c *checker) checkAccess(ctx context.Context, back backend, ns string) bool
 
 // checkHold creates the subscription on the test topic, where it stays.
 func (c *checker) checkHold(ctx context.Context, ns, topic string) {
-	switch err := c.sink.marker.client.ReleaseAll(ctx, topic); {
+	switch err := c.marker.client.ReleaseAll(ctx, topic); {
 	case wire.Code(err) == wire.CodeNoSubscription:
 		c.checkPreparedHolds(ctx, ns)
 	case isRefused(err):
-		c.addError(sink.SeverityError, ns, holdDenied(topic, err))
+		c.fail(ns, holdDenied(topic, err))
 	case err != nil:
-		c.addError(sink.SeverityWarning, ns, fmt.Errorf("could not check whether the sink may subscribe: %w", err))
+		c.warnOf(ns, fmt.Errorf("could not check whether the sink may subscribe: %w", err))
 	}
 }
 
@@ -205,7 +207,7 @@ func (s *Sink) judgeCompaction(ctx context.Context, topic string) (compacted boo
 // CheckCompaction reports conflicts between compaction and topics that must keep
 // all messages. contents maps each such topic to a description of those messages.
 func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding {
-	c := &checker{sink: s, opt: &s.opt}
+	c := &checker{Sink: s}
 	for _, topic := range slices.Sorted(maps.Keys(contents)) {
 		if compacted, severity := s.judgeCompaction(ctx, topic); compacted {
 			c.addError(severity, topic, errcode.PulsarCompactedTopic.New("the topic is compacted, so compacted reads will miss "+contents[topic]).WithFix(compactionFix(topic)))
@@ -221,14 +223,14 @@ func compactionFix(topic string) string {
 // checkCompaction reports an unreadable policy, and settings under which compaction fails.
 func (c *checker) checkCompaction(ctx context.Context, name topicName) {
 	if c.admin != nil && !c.notAdmin[name.namespace] {
-		if _, err := c.sink.compacts(ctx, name); err != nil {
-			c.addError(sink.SeverityWarning, name.full, fmt.Errorf("the compaction policy is not checked: %w", errcode.Quote(err)))
+		if _, err := c.compacts(ctx, name); err != nil {
+			c.warnOf(name.full, fmt.Errorf("the compaction policy is not checked: %w", errcode.Quote(err)))
 		}
 	}
 	if !c.opt.Batching || c.opt.Compression == "none" {
 		return
 	}
-	if compacted, severity := c.sink.judgeCompaction(ctx, name.full); compacted {
+	if compacted, severity := c.judgeCompaction(ctx, name.full); compacted {
 		c.addError(severity, name.full, errcode.PulsarCompactedTopic.New("the topic is compacted, and compaction fails on compressed batches").
 			WithFix("set compression: none or batching: false"))
 	}
@@ -236,11 +238,11 @@ func (c *checker) checkCompaction(ctx context.Context, name topicName) {
 
 // checkCompactionBacklog warns where the sink cannot keep uncompacted messages below a backlog quota.
 func (c *checker) checkCompactionBacklog(ctx context.Context, name topicName) {
-	if !c.opt.wantsCompaction() || c.sink.threshold(name) == 0 {
+	if !c.opt.wantsCompaction() || c.threshold(name) == 0 {
 		return
 	}
 	if c.admin == nil || c.notAdmin[name.namespace] {
-		c.add(sink.SeverityWarning, name.full, "the sink cannot start compactions, so subscription "+compactionSubscription+" can fill a backlog quota, which blocks the sink or evicts rows",
+		c.warn(name.full, "the sink cannot start compactions, so subscription "+compactionSubscription+" can fill a backlog quota, which blocks the sink or evicts rows",
 			"let the sink use the admin API as a tenant admin; or, before a quota is full, "+compactionBacklogFix(name.full))
 		return
 	}
@@ -249,13 +251,13 @@ func (c *checker) checkCompactionBacklog(ctx context.Context, name topicName) {
 		quota, err = c.admin.backlogQuota(ctx, newTopicName(name.namespace, dedupTestTopic)) // what a new topic inherits
 	}
 	if unlessWithheld(err) != nil {
-		c.addError(sink.SeverityWarning, name.full, fmt.Errorf("could not check the backlog quota: %w", errcode.Quote(err)))
+		c.warnOf(name.full, fmt.Errorf("could not check the backlog quota: %w", errcode.Quote(err)))
 	}
 	if !quota.evictsByAge {
 		return
 	}
-	if compacted, _ := c.sink.mayCompact(ctx, name); compacted {
-		c.add(sink.SeverityWarning, name.full, fmt.Sprintf("a backlog quota evicts rows from subscription %s after %v, so a stop of binlogmq can lose them", compactionSubscription, quota.Time),
+	if compacted, _ := c.mayCompact(ctx, name); compacted {
+		c.warn(name.full, fmt.Sprintf("a backlog quota evicts rows from subscription %s after %v, so a stop of binlogmq can lose them", compactionSubscription, quota.Time),
 			"give the quota the policy producer_request_hold; or, after each stop, "+compactionBacklogFix(name.full))
 	}
 }
@@ -265,7 +267,7 @@ func (c *checker) checkKeyShared(ctx context.Context, name topicName, partitions
 	stats, _ := c.admin.stats(ctx, name.partitions(int32(partitions))[0]) // the other checks report errors
 	for _, subscription := range slices.Sorted(maps.Keys(stats.Subscriptions)) {
 		if stats.Subscriptions[subscription].Type == "Key_Shared" {
-			c.add(sink.SeverityWarning, name.full, fmt.Sprintf("subscription %q is Key_Shared, but with batching one of its consumers gets all messages of a partition", subscription),
+			c.warn(name.full, fmt.Sprintf("subscription %q is Key_Shared, but with batching one of its consumers gets all messages of a partition", subscription),
 				"set pulsar.batching: false")
 		}
 	}
@@ -277,19 +279,19 @@ func (c *checker) checkNamespace(ctx context.Context, ns string) bool {
 	policies, err := c.admin.policies(ctx, ns)
 	switch {
 	case isStatus(err, http.StatusNotFound):
-		c.addError(sink.SeverityError, ns, errcode.PulsarTopicMissing.New("the namespace does not exist").WithFix(namespaceFix(ns)))
+		c.fail(ns, errcode.PulsarTopicMissing.New("the namespace does not exist").WithFix(namespaceFix(ns)))
 		return false
 	case isDenied(err):
 		c.notAdmin[ns] = true
-		c.add(sink.SeverityWarning, ns, "the role is not a tenant admin, so policies are not checked and the sink cannot create partitioned topics",
+		c.warn(ns, "the role is not a tenant admin, so policies are not checked and the sink cannot create partitioned topics",
 			"let the namespace auto-create them, create them in advance, or use a tenant admin role")
 		return true
 	case err != nil:
-		c.addError(sink.SeverityWarning, ns, err)
+		c.warnOf(ns, err)
 		return false
 	}
 	if c.opt.SchemaType == nil && c.admin.enforcesSchema(ctx, "namespaces/"+ns) {
-		c.add(sink.SeverityWarning, ns, "schema validation is enforced, so any topic with a schema rejects the sink", schemaFix)
+		c.warn(ns, "schema validation is enforced, so any topic with a schema rejects the sink", schemaFix)
 	}
 	c.policies[ns] = policies
 	c.checkInactiveTopics(ns)
@@ -304,12 +306,12 @@ func (c *checker) checkTTL(ctx context.Context, ns string) {
 		return
 	}
 	var seconds int64
-	err := c.admin.do(ctx, http.MethodGet, newTopicName(ns, dedupTestTopic).path()+"/messageTTL?applied=true", nil, &seconds)
+	err := c.admin.get(ctx, newTopicName(ns, dedupTestTopic).path()+"/messageTTL?applied=true", &seconds)
 	switch {
 	case unlessWithheld(err) != nil:
-		c.addError(sink.SeverityWarning, ns, err)
+		c.warnOf(ns, err)
 	case seconds > 0:
-		c.add(sink.SeverityWarning, ns, "messages have a TTL, with which Pulsar before 3.0.3 or 3.2.1 loses rows that are not compacted yet",
+		c.warn(ns, "messages have a TTL, with which Pulsar before 3.0.3 or 3.2.1 loses rows that are not compacted yet",
 			"on such a version, run pulsar-admin namespaces set-message-ttl --messageTTL 0 "+ns)
 	}
 }
@@ -322,11 +324,11 @@ func (c *checker) checkTopic(ctx context.Context, name topicName) {
 	}
 	switch {
 	case err != nil:
-		c.addError(sink.SeverityWarning, name.full, err)
+		c.warnOf(name.full, err)
 		c.checkProducers(ctx, name, 0)
 	case exists:
 		if want > 1 && int32(partitions) != want {
-			c.add(sink.SeverityWarning, name.full, fmt.Sprintf("the topic keeps its %d partitions, although topics.partitions is %d", partitions, want), "")
+			c.warn(name.full, fmt.Sprintf("the topic keeps its %d partitions, although topics.partitions is %d", partitions, want), "")
 		}
 		c.checkTopicPolicies(ctx, name)
 		c.checkProducers(ctx, name, partitions)
@@ -340,12 +342,12 @@ func (c *checker) checkTopicPolicies(ctx context.Context, name topicName) {
 	if c.opt.SchemaType == nil && c.admin.hasSchema(ctx, name) {
 		switch {
 		case c.notAdmin[name.namespace]:
-			c.add(sink.SeverityWarning, name.full, "the topic has a schema, so it rejects the sink if schema validation is enforced", schemaFix)
+			c.warn(name.full, "the topic has a schema, so it rejects the sink if schema validation is enforced", schemaFix)
 		case c.admin.enforcesSchema(ctx, name.path()):
-			c.addError(sink.SeverityError, name.full, errcode.PulsarSchemaEnforced.New("the topic has a schema and enforces schema validation").WithFix(schemaFix))
+			c.fail(name.full, errcode.PulsarSchemaEnforced.New("the topic has a schema and enforces schema validation").WithFix(schemaFix))
 		}
 	}
 	if size, err := c.admin.maxMessageSize(ctx, name); err == nil && size > 0 && size < int(c.opt.MaxMessageBytes) {
-		c.add(sink.SeverityWarning, name.full, fmt.Sprintf("the topic limits messages to %d bytes", size), "pulsar-admin topicPolicies remove-max-message-size "+errcode.ShellWord(name.full))
+		c.warn(name.full, fmt.Sprintf("the topic limits messages to %d bytes", size), "pulsar-admin topicPolicies remove-max-message-size "+errcode.ShellWord(name.full))
 	}
 }

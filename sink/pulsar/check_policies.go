@@ -3,11 +3,9 @@ package pulsar
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // namespacePolicies has those that can stop the sink, or delete its topics or subscriptions.
@@ -25,7 +23,7 @@ func (p namespacePolicies) subscriptionExpiry() time.Duration {
 }
 
 func (a *admin) policies(ctx context.Context, namespace string) (p namespacePolicies, err error) {
-	err = a.do(ctx, http.MethodGet, "namespaces/"+namespace, nil, &p)
+	err = a.get(ctx, "namespaces/"+namespace, &p)
 	return p, err
 }
 
@@ -36,7 +34,7 @@ func allowSchemas(namespace string) string {
 func (c *checker) checkInactiveTopics(namespace string) {
 	inactive := c.policies[namespace].Inactive
 	if inactive.Enabled && inactive.Mode == "delete_when_subscriptions_caught_up" {
-		c.add(sink.SeverityWarning, namespace, "the namespace deletes idle topics whose subscriptions have caught up, with their compacted rows",
+		c.warn(namespace, "the namespace deletes idle topics whose subscriptions have caught up, with their compacted rows",
 			"run pulsar-admin namespaces remove-inactive-topic-policies "+namespace)
 	}
 }
@@ -49,12 +47,12 @@ func (c *checker) checkSubscriptionExpiry(namespace string) {
 	}
 	problem := fmt.Sprintf("subscriptionExpirationTime is below hold.time, so the broker drops the held messages once binlogmq has been stopped for up to %v", expiry)
 	minutes := (c.opt.Hold.Time.Value() + time.Minute - 1) / time.Minute
-	c.add(sink.SeverityWarning, namespace, problem, fmt.Sprintf("run pulsar-admin namespaces set-subscription-expiration-time --time %d %s", minutes, namespace))
+	c.warn(namespace, problem, fmt.Sprintf("run pulsar-admin namespaces set-subscription-expiration-time --time %d %s", minutes, namespace))
 }
 
 func (c *checker) checkFirstSchema(ctx context.Context, name topicName) {
 	allowed := c.policies[name.namespace].AllowsNewSchemas
 	if c.opt.SchemaType != nil && allowed != nil && !*allowed && !c.admin.hasSchema(ctx, name) {
-		c.addError(sink.SeverityError, name.full, errcode.SinkSchemaRejected.New("the topic has no schema, and its namespace forbids new ones").WithFix(allowSchemas(name.namespace)))
+		c.fail(name.full, errcode.SinkSchemaRejected.New("the topic has no schema, and its namespace forbids new ones").WithFix(allowSchemas(name.namespace)))
 	}
 }

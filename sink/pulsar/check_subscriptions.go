@@ -8,14 +8,13 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
-	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
 // checkPreparedHolds is for a namespace in which only an administrator can create subscriptions.
 // The test topic then says nothing about the others, so it asks each of them.
 func (c *checker) checkPreparedHolds(ctx context.Context, ns string) {
-	c.add(sink.SeverityWarning, ns, "the broker creates no subscriptions, so each new topic blocks the sink until an administrator creates "+wire.HoldSubscription,
+	c.warn(ns, "the broker creates no subscriptions, so each new topic blocks the sink until an administrator creates "+wire.HoldSubscription,
 		pulsarsetup.AutoSubscribe(ns))
 	var commands []string
 	for _, name := range c.topics {
@@ -24,7 +23,7 @@ func (c *checker) checkPreparedHolds(ctx context.Context, ns string) {
 		}
 		needed, err := c.holdCommands(ctx, name)
 		if err != nil {
-			c.addError(sink.SeverityWarning, name.full, fmt.Errorf("could not check whether the sink may subscribe: %w", err))
+			c.warnOf(name.full, fmt.Errorf("could not check whether the sink may subscribe: %w", err))
 			continue
 		}
 		silence.Progress(ctx)
@@ -32,21 +31,21 @@ func (c *checker) checkPreparedHolds(ctx context.Context, ns string) {
 	}
 	if commands != nil {
 		problem := "topics lack the subscription " + wire.HoldSubscription + ", which keeps messages for later consumers, and the sink may not create it"
-		c.addError(sink.SeverityError, ns, errcode.PulsarHoldDenied.New(problem).WithFix(strings.Join(commands, "\n")))
+		c.fail(ns, errcode.PulsarHoldDenied.New(problem).WithFix(strings.Join(commands, "\n")))
 	}
 }
 
 // holdCommands returns the commands after which each partition of a topic has the subscription.
 func (c *checker) holdCommands(ctx context.Context, name topicName) ([]string, error) {
 	subscribe := pulsarsetup.Subscribe(name.full, wire.HoldSubscription)
-	exists, err := c.sink.exists(ctx, name)
+	exists, err := c.exists(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	if !exists {
 		return []string{pulsarsetup.Create(name.full, c.opt.partitionsOf(name)), subscribe}, nil
 	}
-	client := c.sink.marker.client
+	client := c.marker.client
 	count, err := client.ExistingPartitions(ctx, name.full)
 	if err != nil {
 		return nil, err

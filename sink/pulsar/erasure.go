@@ -71,7 +71,7 @@ func (s *Sink) inspectErasure(ctx context.Context, n topicName, e *sink.Erasure)
 		return err
 	}
 	// Reading the status of a compaction needs the same permission as starting one.
-	err = s.admin.do(ctx, http.MethodGet, partitionPath(all[0])+"/compaction", nil, nil)
+	err = s.admin.get(ctx, partitionPath(all[0])+"/compaction", nil)
 	if isDenied(err) {
 		e.Compact = nil
 		return err
@@ -113,7 +113,7 @@ func (s *Sink) inspectBacklogs(ctx context.Context, partitions []string, e *sink
 // backlogAges returns the age of the oldest unacknowledged message of each durable subscription that has one.
 func (a *admin) backlogAges(ctx context.Context, partition string) (map[string]time.Duration, error) {
 	var stats partitionStats
-	err := a.do(ctx, http.MethodGet, partitionPath(partition)+"/stats?subscriptionBacklogSize=true&getEarliestTimeInBacklog=true", nil, &stats)
+	err := a.get(ctx, partitionPath(partition)+"/stats?subscriptionBacklogSize=true&getEarliestTimeInBacklog=true", &stats)
 	ages := map[string]time.Duration{}
 	for name, s := range stats.Subscriptions {
 		if s.IsDurable && s.BacklogSize > 0 && s.EarliestMsgPublishTimeInBacklog > 0 {

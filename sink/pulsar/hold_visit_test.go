@@ -35,7 +35,7 @@ func TestCheckNamesAnExpiryBelowTheHold(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"subscription_expiration_time_minutes": `+minutes+`}`), &policies); err != nil {
 			t.Fatal(err)
 		}
-		c := &checker{opt: &Options{Hold: &config.PulsarHold{Time: config.Duration(time.Hour)}}, policies: map[string]namespacePolicies{"a/b": policies}}
+		c := &checker{Sink: &Sink{opt: Options{Hold: &config.PulsarHold{Time: config.Duration(time.Hour)}}}, policies: map[string]namespacePolicies{"a/b": policies}}
 		c.checkSubscriptionExpiry("a/b")
 		if warns != (len(c.findings) == 1) || warns && !strings.HasSuffix(c.findings[0].Fix, "set-subscription-expiration-time --time 60 a/b") {
 			t.Errorf("%s minutes: got %+v", minutes, c.findings)

@@ -204,7 +204,7 @@ func (s *Sink) undoExemption(ctx context.Context, n topicName, changed string) e
 // changedPolicies returns the value of pulsarsetup.KeylessProperty. It needs no admin role.
 func (a *admin) changedPolicies(ctx context.Context, n topicName) (string, error) {
 	var properties map[string]string
-	err := a.do(ctx, http.MethodGet, n.path()+"/properties", nil, &properties)
+	err := a.get(ctx, n.path()+"/properties", &properties)
 	return properties[pulsarsetup.KeylessProperty], err
 }
 
@@ -219,7 +219,7 @@ func (s *Sink) isExempted(ctx context.Context, n topicName) bool {
 
 // ownPolicy returns a policy of the topic itself, or nil.
 func ownPolicy[T any](ctx context.Context, a *admin, n topicName, policy string) (value *T, err error) {
-	err = a.do(ctx, http.MethodGet, n.path()+"/"+policy, nil, &value)
+	err = a.get(ctx, n.path()+"/"+policy, &value)
 	if isStatus(err, http.StatusNotFound) {
 		return nil, nil
 	}

@@ -97,7 +97,7 @@ func (a *admin) retentionScope(ctx context.Context, n topicName) (p retentionSco
 	p.retention, err = a.retention(ctx, n)
 	if isStatus(err, http.StatusMethodNotAllowed) { // topic policies are disabled
 		p.group, p.target = "namespaces", n.namespace
-		err = a.do(ctx, http.MethodGet, "namespaces/"+n.namespace+"/retention", nil, &p.retention)
+		err = a.get(ctx, "namespaces/"+n.namespace+"/retention", &p.retention)
 	}
 	return p, err
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
-	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
@@ -63,19 +62,19 @@ func (c *checker) checkMissing(ctx context.Context, topics []topicName) {
 		if !c.reached[name.namespace] {
 			continue
 		}
-		exists, err := c.sink.exists(ctx, name)
+		exists, err := c.exists(ctx, name)
 		if unlessForbidden(err) == nil {
 			silence.Progress(ctx)
 		}
 		if exists || err != nil {
 			continue
 		}
-		switch reason := c.sink.whyNotCreatable(ctx, name); {
+		switch reason := c.whyNotCreatable(ctx, name); {
 		case reason == "":
 		case name == marker:
-			c.addError(sink.SeverityWarning, name.full, missingTopic(name, reason+", so lost state will go unnoticed", pulsarsetup.Create(name.full, 0)))
+			c.warnOf(name.full, missingTopic(name, reason+", so lost state will go unnoticed", pulsarsetup.Create(name.full, 0)))
 		default:
-			c.addError(sink.SeverityError, name.full, missingTopic(name, reason, pulsarsetup.Create(name.full, c.opt.partitionsOf(name))))
+			c.fail(name.full, missingTopic(name, reason, pulsarsetup.Create(name.full, c.opt.partitionsOf(name))))
 		}
 	}
 }

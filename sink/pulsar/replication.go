@@ -3,10 +3,10 @@ package pulsar
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -49,19 +49,19 @@ func (c *checker) checkProducers(ctx context.Context, name topicName, partitions
 	for _, where := range name.partitions(int32(partitions)) {
 		stats, err := c.admin.stats(ctx, where)
 		if isDenied(err) || unlessWithheld(err) != nil {
-			c.add(sink.SeverityWarning, name.full, "could not check for other producers and replicators, which block the sink: "+errcode.Line(err), replicationFix)
+			c.warn(name.full, "could not check for other producers and replicators, which block the sink: "+errcode.Line(err), replicationFix)
 			return
 		}
 		c.checkReplication(name.namespace, stats)
 		for _, p := range stats.Publishers {
-			if p.ProducerName != c.opt.producerName() && !slices.Contains(others, p.ProducerName) {
-				others = append(others, p.ProducerName)
+			if p.ProducerName != c.opt.producerName() {
+				others = lists.AppendNew(others, p.ProducerName)
 			}
 		}
 	}
 	if len(others) > 0 {
 		problem := fmt.Sprintf("another producer blocks the sink while it is connected: %q", strings.Join(others, ", "))
-		c.addError(sink.SeverityWarning, name.full, errcode.PulsarFenced.New(problem).WithFix("stop that producer, or publish to another topic"))
+		c.warnOf(name.full, errcode.PulsarFenced.New(problem).WithFix("stop that producer, or publish to another topic"))
 	}
 }
 
@@ -69,7 +69,7 @@ func (c *checker) checkProducers(ctx context.Context, name topicName, partitions
 // because a refused replicator leaves no trace in this cluster's statistics.
 func (c *checker) checkReplication(namespace string, stats partitionStats) {
 	warning := sink.Finding{Severity: sink.SeverityWarning, Location: namespace, Message: "geo-replication is on: " + remoteBacklog, Fix: remoteBacklogFix}
-	if len(stats.Replication) > 0 && !slices.Contains(c.findings, warning) {
-		c.findings = append(c.findings, warning)
+	if len(stats.Replication) > 0 {
+		c.findings = lists.AppendNew(c.findings, warning)
 	}
 }

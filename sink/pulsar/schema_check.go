@@ -55,9 +55,9 @@ func typeConflictFix(topic, own sink.Schema) string {
 // checkSchemaType reports a topic whose consumers expect another encoding. That is a warning,
 // because a policy can make the broker accept any schema.
 func (c *checker) checkSchemaType(ctx context.Context, name topicName) {
-	latest, err := c.sink.LatestSchema(ctx, name.full)
+	latest, err := c.LatestSchema(ctx, name.full)
 	if err != nil {
-		c.addError(sink.SeverityWarning, name.full, fmt.Errorf("the schema is not checked: %w", errcode.Quote(err)))
+		c.warnOf(name.full, fmt.Errorf("the schema is not checked: %w", errcode.Quote(err)))
 		return
 	}
 	silence.Progress(ctx)
@@ -76,7 +76,7 @@ func (c *checker) checkSchemaType(ctx context.Context, name topicName) {
 		}
 		effect = ", so the sink will stop unless the topic accepts every schema"
 	}
-	c.add(sink.SeverityWarning, name.full, typeConflict(latest, own)+effect, typeConflictFix(latest, own))
+	c.warn(name.full, typeConflict(latest, own)+effect, typeConflictFix(latest, own))
 }
 
 // checkKeyEncoding rejects a message from before a switch to or from KeyValue. Its decoded key

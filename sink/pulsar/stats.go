@@ -3,7 +3,6 @@ package pulsar
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"path"
 
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -38,7 +37,7 @@ func (a *admin) stats(ctx context.Context, partition string) (stats partitionSta
 	if a == nil {
 		return stats, errNoAdmin
 	}
-	err = a.do(ctx, http.MethodGet, partitionPath(partition)+"/stats?subscriptionBacklogSize=true", nil, &stats)
+	err = a.get(ctx, partitionPath(partition)+"/stats?subscriptionBacklogSize=true", &stats)
 	return stats, err
 }
 
@@ -65,7 +64,7 @@ type internalStats struct {
 }
 
 func (a *admin) internalStats(ctx context.Context, partition string) (stats internalStats, err error) {
-	err = a.do(ctx, http.MethodGet, partitionPath(partition)+"/internalStats", nil, &stats)
+	err = a.get(ctx, partitionPath(partition)+"/internalStats", &stats)
 	return stats, err
 }
 

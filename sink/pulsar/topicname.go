@@ -2,11 +2,11 @@ package pulsar
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 const defaultNamespace = defaults.PulsarNamespace
@@ -92,9 +92,7 @@ func targets(templates []string) (namespaces []string, topics []topicName) {
 			continue
 		}
 		seen[name] = true
-		if !slices.Contains(namespaces, name.namespace) {
-			namespaces = append(namespaces, name.namespace)
-		}
+		namespaces = lists.AppendNew(namespaces, name.namespace)
 		if !isTemplate(name.local) {
 			topics = append(topics, name)
 		}

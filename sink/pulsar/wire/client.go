@@ -266,7 +266,7 @@ func (c *Client) partitions(ctx context.Context, topic string, create bool) (int
 		return 0, err
 	}
 	if a.typ != cmdPartitionedAnswer || a.partitions < 0 || a.partitions > 1<<20 {
-		return 0, &Error{Code: codeLocal, Op: "getting the partition count of", Topic: topic, Broker: n.addr.broker, Message: "invalid response"}
+		return 0, n.localError("getting the partition count of", topic, "invalid response")
 	}
 	return int(a.partitions), nil
 }
@@ -298,8 +298,7 @@ func (c *Client) lookup(ctx context.Context, topic string) (*conn, error) {
 		_, host, _ := strings.Cut(url, "://")
 		host, err = hostPort(strings.TrimSuffix(host, "/"), "6650")
 		if a.typ != cmdLookupAnswer || err != nil {
-			return nil, &Error{Code: codeLocal, Op: op, Topic: topic, Broker: n.addr.broker,
-				Message: fmt.Sprintf("the broker advertises no usable address (%q); check that its TLS listeners match the URL scheme", url)}
+			return nil, n.localError(op, topic, fmt.Sprintf("the broker advertises no usable address (%q); check that its TLS listeners match the URL scheme", url))
 		}
 		addr := address{broker: host, dial: host}
 		if a.lookup.proxied {
@@ -314,7 +313,7 @@ func (c *Client) lookup(ctx context.Context, topic string) (*conn, error) {
 		authoritative = a.lookup.authoritative
 		c.o.Logger.Debug("pulsar: lookup redirected", "topic", topic, "broker", host)
 	}
-	return nil, &Error{Code: codeLocal, Op: op, Topic: topic, Broker: n.addr.broker, Message: "too many redirects"}
+	return nil, n.localError(op, topic, "too many redirects")
 }
 
 func newBackoff() retry.Backoff {

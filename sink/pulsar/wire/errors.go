@@ -129,3 +129,8 @@ var (
 
 	errTimeout = errors.New("timeout waiting for the broker")
 )
+
+// localError reports a fault that the client has found in its exchange with this broker.
+func (n *conn) localError(op, topic, message string) *Error {
+	return &Error{Code: codeLocal, Op: op, Topic: topic, Broker: n.addr.broker, Message: message}
+}

@@ -199,8 +199,7 @@ func (p *Producer) fail(id int64, err error) {
 	p.cancel()
 	p.mu.Unlock()
 	if n != nil {
-		n.unregister(pid)
-		n.send(cmdCloseProducer, closeBody(pid, p.c.ids.Add(1)))
+		p.abandon(n, pid)
 	}
 	p.r.Receipt(id, false, err)
 }

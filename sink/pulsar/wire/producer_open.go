@@ -34,7 +34,7 @@ func (p *Producer) openAtBroker(ctx context.Context) error {
 		a, err = p.create(ctx, n, id, exclusiveWithFencing)
 	}
 	if err == nil && !a.ready {
-		err = &Error{Code: codeLocal, Op: "opening a producer on", Topic: p.o.Topic, Broker: n.addr.broker, Message: "the broker queued the producer"}
+		err = n.localError("opening a producer on", p.o.Topic, "the broker queued the producer")
 	}
 	if err != nil {
 		n.unregister(id)
@@ -49,28 +49,24 @@ func (p *Producer) openAtBroker(ctx context.Context) error {
 	defer p.mu.Unlock()
 	if p.o.Deduplicates && a.lastSequenceID < p.confirmed {
 		// I3: never silent.
-		n.unregister(id)
-		n.send(cmdCloseProducer, closeBody(id, p.c.ids.Add(1)))
+		p.abandon(n, id)
 		e := Forgot(p.o.Topic, p.o.Name, a.lastSequenceID, p.confirmed)
 		e.Broker = n.addr.broker
 		return e
 	}
 	if p.refused >= 0 && a.lastSequenceID >= p.refused {
 		// I3: the id is spent, so the message would be called a duplicate.
-		n.unregister(id)
-		n.send(cmdCloseProducer, closeBody(id, p.c.ids.Add(1)))
-		return &Error{Code: codeLocal, Op: "sending to", Topic: p.o.Topic, Broker: n.addr.broker,
-			Message: fmt.Sprintf("the broker rejected the message with ID %d and stored later ones (up to %d); %s", p.refused, a.lastSequenceID, overtakenSuffix)}
+		p.abandon(n, id)
+		return n.localError("sending to", p.o.Topic, fmt.Sprintf("the broker rejected the message with ID %d and stored later ones (up to %d); %s", p.refused, a.lastSequenceID, overtakenSuffix))
 	}
 	p.refused = -1
 	if p.state != opening {
-		n.unregister(id)
-		n.send(cmdCloseProducer, closeBody(id, p.c.ids.Add(1)))
+		p.abandon(n, id)
 		return ErrClosed
 	}
 	if n.producer(id) != p {
 		// Dead, or closed by the broker, before it was ours.
-		return &Error{Code: codeLocal, Op: "opening a producer on", Topic: p.o.Topic, Broker: n.addr.broker, Message: "the broker closed the producer immediately"}
+		return n.localError("opening a producer on", p.o.Topic, "the broker closed the producer immediately")
 	}
 	p.state = open
 	p.conn = n
@@ -127,7 +123,13 @@ func (p *Producer) create(ctx context.Context, n *conn, id uint64, access Access
 	}
 	a, err := n.request(ctx, "opening a producer on", p.o.Topic, cmdProducer, request, b)
 	if err == nil && a.typ != cmdProducerSuccess {
-		err = &Error{Code: codeLocal, Op: "opening a producer on", Topic: p.o.Topic, Broker: n.addr.broker, Message: "invalid response"}
+		err = n.localError("opening a producer on", p.o.Topic, "invalid response")
 	}
 	return a, err
+}
+
+// abandon gives up a producer ID on a connection, without waiting for the broker.
+func (p *Producer) abandon(n *conn, id uint64) {
+	n.unregister(id)
+	n.send(cmdCloseProducer, closeBody(id, p.c.ids.Add(1)))
 }

@@ -20,8 +20,7 @@ func (p *Producer) receipt(n *conn, r *reader, id uint64, seq int64, duplicate b
 		p.probeWait.Reset()
 		if !duplicate && p.queue.Slot(0).ID != seq {
 			p.mu.Unlock()
-			p.fail(seq, &Error{Code: codeLocal, Op: "sending to", Topic: p.o.Topic, Broker: n.addr.broker,
-				Message: fmt.Sprintf("the broker lost messages up to ID %d that it had accepted; %s", seq, stateLostSuffix)})
+			p.fail(seq, n.localError("sending to", p.o.Topic, fmt.Sprintf("the broker lost messages up to ID %d that it had accepted; %s", seq, stateLostSuffix)))
 			return
 		}
 		for count < p.skipped && p.queue.Slot(count).ID <= seq {
