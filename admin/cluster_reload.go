@@ -12,6 +12,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // reload checks the files of all nodes, and then applies what they have checked. It never
@@ -98,11 +99,11 @@ func mergeReloads(replies []*reply[ReloadResult], view cluster.View) ReloadResul
 	result := ReloadResult{Config: replies[0].value.Config, Digest: replies[0].value.Digest}
 	for _, r := range replies {
 		result.Applied = result.Applied || r.value.Applied
-		result.Changes = appendNew(result.Changes, r.value.Changes)
-		result.Actions = appendNew(result.Actions, r.value.Actions)
-		result.Warnings = appendNew(result.Warnings, r.value.Warnings)
-		result.Repeated = appendNew(result.Repeated, r.value.Repeated)
-		result.Errors = appendNew(result.Errors, r.value.Errors)
+		result.Changes = lists.AppendNew(result.Changes, r.value.Changes...)
+		result.Actions = lists.AppendNew(result.Actions, r.value.Actions...)
+		result.Warnings = lists.AppendNew(result.Warnings, r.value.Warnings...)
+		result.Repeated = lists.AppendNew(result.Repeated, r.value.Repeated...)
+		result.Errors = lists.AppendNew(result.Errors, r.value.Errors...)
 		node := r.describe()
 		node.Outcome = reloadOutcome(r)
 		result.Nodes = append(result.Nodes, node)
@@ -132,14 +133,4 @@ func reloadOutcome(r *reply[ReloadResult]) string {
 		return "applied"
 	}
 	return "checked"
-}
-
-// appendNew appends the items that list lacks.
-func appendNew[T comparable](list, items []T) []T {
-	for _, item := range items {
-		if !slices.Contains(list, item) {
-			list = append(list, item)
-		}
-	}
-	return list
 }

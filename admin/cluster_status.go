@@ -14,6 +14,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // statusTimeout limits the reads that a node answers from memory. It is below the dashboard's timeout.
@@ -124,12 +125,7 @@ func sortNodes(nodes []Node) {
 }
 
 func (r *Report) destination(name string) *Destination {
-	for i := range r.Destinations {
-		if r.Destinations[i].Name == name {
-			return &r.Destinations[i]
-		}
-	}
-	return nil
+	return lists.Find(r.Destinations, func(d Destination) bool { return d.Name == name })
 }
 
 // supersedes reports whether d comes from a more recent owner than other.

@@ -37,14 +37,15 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 // registerMetrics is RegisterMetrics. totals may be nil.
 func registerMetrics(provider metric.MeterProvider, report func() Report, totals *runningTotals) error {
 	meter := provider.Meter(meterName)
-	info, infoErr := meter.Int64ObservableGauge("binlogmq_build_info", metric.WithDescription("Always 1."))
-	tables, tablesErr := meter.Int64ObservableCounter("binlogmq_sink_table_rows", metric.WithDescription("Confirmed row changes. "+
-		"Beyond 100 tables per sink, the rest count as _other until a table has been idle for 10 minutes."))
-	rules, rulesErr := meter.Int64ObservableGauge("binlogmq_column_rule_warnings", metric.WithDescription(
-		"Warnings in status that protected values may be published. The reasons are unmatched, unprotected and nodes_disagree."))
-	repairs, repairsErr := newRepairMeters(meter)
-	states, statesErr := newStateMeters(meter)
-	if err := errors.Join(infoErr, tablesErr, rulesErr, repairsErr, statesErr); err != nil {
+	set := &meterSet{meter: meter}
+	info := set.gauge("binlogmq_build_info", "Always 1.")
+	tables := set.counter("binlogmq_sink_table_rows", "Confirmed row changes. "+
+		"Beyond 100 tables per sink, the rest count as _other until a table has been idle for 10 minutes.")
+	rules := set.gauge("binlogmq_column_rule_warnings",
+		"Warnings in status that protected values may be published. The reasons are unmatched, unprotected and nodes_disagree.")
+	repairs := newRepairMeters(set)
+	states := newStateMeters(set)
+	if err := errors.Join(set.errs...); err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}
 	all := make(instruments, len(Metrics))
@@ -79,11 +80,32 @@ func registerMetrics(provider metric.MeterProvider, report func() Report, totals
 			}
 		}
 		return nil
-	}, slices.Concat(instruments{info, tables, rules, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired, repairs.heldBack}, states.instruments(), all)...)
+	}, slices.Concat(set.created, all)...)
 	if err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}
 	return nil
+}
+
+// meterSet creates the instruments that are not in Metrics, and collects them and their errors.
+type meterSet struct {
+	meter   metric.Meter
+	created instruments
+	errs    []error
+}
+
+func (s *meterSet) gauge(name, help string) metric.Int64Observable {
+	return s.add(s.meter.Int64ObservableGauge(name, metric.WithDescription(help)))
+}
+
+func (s *meterSet) counter(name, help string) metric.Int64Observable {
+	return s.add(s.meter.Int64ObservableCounter(name, metric.WithDescription(help)))
+}
+
+func (s *meterSet) add(instrument metric.Int64Observable, err error) metric.Int64Observable {
+	s.created = append(s.created, instrument)
+	s.errs = append(s.errs, err)
+	return instrument
 }
 
 func (m *Metric) instrument(meter metric.Meter) (metric.Observable, error) {

@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"errors"
-
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 )
@@ -12,14 +10,13 @@ type repairMeters struct {
 	drift, waiting, equal, repaired, heldBack metric.Int64Observable
 }
 
-func newRepairMeters(meter metric.Meter) (m repairMeters, _ error) {
-	var errs [5]error
-	m.drift, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_drift", metric.WithDescription("1 while a topic may not match its table."))
-	m.waiting, errs[1] = meter.Int64ObservableGauge("binlogmq_sink_deletes_waiting", metric.WithDescription("Deletes of a repair that need approval."))
-	m.equal, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_table_equal_timestamp_seconds", metric.WithDescription("When a table was last proven equal to its topic."))
-	m.repaired, errs[3] = meter.Int64ObservableCounter("binlogmq_sink_repaired_keys", metric.WithDescription("Keys that automatic repairs have published."))
-	m.heldBack, errs[4] = meter.Int64ObservableGauge("binlogmq_sink_held_back_tables", metric.WithDescription("Held-back tables that have rows, or were dropped with rows. Absent if there are none."))
-	return m, errors.Join(errs[:]...)
+func newRepairMeters(set *meterSet) (m repairMeters) {
+	m.drift = set.gauge("binlogmq_sink_drift", "1 while a topic may not match its table.")
+	m.waiting = set.gauge("binlogmq_sink_deletes_waiting", "Deletes of a repair that need approval.")
+	m.equal = set.gauge("binlogmq_sink_table_equal_timestamp_seconds", "When a table was last proven equal to its topic.")
+	m.repaired = set.counter("binlogmq_sink_repaired_keys", "Keys that automatic repairs have published.")
+	m.heldBack = set.gauge("binlogmq_sink_held_back_tables", "Held-back tables that have rows, or were dropped with rows. Absent if there are none.")
+	return m
 }
 
 // maxDriftSeries is how many drift records of a sink get a series of their own.

@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"errors"
-
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 )
@@ -15,18 +13,13 @@ type stateMeters struct {
 	tables, state, absent, otherKeys, keyless metric.Int64Observable
 }
 
-func newStateMeters(meter metric.Meter) (m stateMeters, _ error) {
-	var errs [5]error
-	m.tables, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_tables", metric.WithDescription("Tables of a sink with auto_repair, by state."))
-	m.state, errs[1] = meter.Int64ObservableGauge("binlogmq_sink_table_state", metric.WithDescription("1 for a table that is neither equal nor unchecked; at most 100 per state."))
-	m.absent, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_absent_rows", metric.WithDescription("Rows that have no message and need none, such as those older than a sink without mirror."))
-	m.otherKeys, errs[3] = meter.Int64ObservableGauge("binlogmq_sink_other_producer_keys", metric.WithDescription("Keys without a row that another producer wrote."))
-	m.keyless, errs[4] = meter.Int64ObservableGauge("binlogmq_sink_keyless_tables", metric.WithDescription("Tables that cannot converge only because they have no key."))
-	return m, errors.Join(errs[:]...)
-}
-
-func (m *stateMeters) instruments() instruments {
-	return instruments{m.tables, m.state, m.absent, m.otherKeys, m.keyless}
+func newStateMeters(set *meterSet) (m stateMeters) {
+	m.tables = set.gauge("binlogmq_sink_tables", "Tables of a sink with auto_repair, by state.")
+	m.state = set.gauge("binlogmq_sink_table_state", "1 for a table that is neither equal nor unchecked; at most 100 per state.")
+	m.absent = set.gauge("binlogmq_sink_absent_rows", "Rows that have no message and need none, such as those older than a sink without mirror.")
+	m.otherKeys = set.gauge("binlogmq_sink_other_producer_keys", "Keys without a row that another producer wrote.")
+	m.keyless = set.gauge("binlogmq_sink_keyless_tables", "Tables that cannot converge only because they have no key.")
+	return m
 }
 
 func (m *stateMeters) observe(o metric.Observer, d *Destination, s *Sink) {

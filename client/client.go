@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // NoBatch is the ID of a message without entries.
@@ -94,7 +96,7 @@ func (o *outstanding) add(m *Message) {
 }
 
 func (o *outstanding) acknowledged(id int64) {
-	*o = slices.DeleteFunc(*o, func(x int64) bool { return x == id })
+	*o = lists.Delete(*o, id)
 }
 
 func (o *outstanding) rolledBack(from int64) {

@@ -22,7 +22,7 @@ func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner
 	for _, r := range runners {
 		names = append(names, r.cfg.Name)
 	}
-	d := p.With(p.settings.Load().Destination)
+	d := p.current()
 	additions, err := p.executor.AddedTables(ctx, names...)
 	if err != nil {
 		return err

@@ -60,5 +60,5 @@ func (p *pipeline) watchServer() {
 }
 
 func (p *pipeline) reportDrift(input drift.Input) {
-	p.Drifts.Report(p.Log, p.engine.cfg.Path(), p.settings.Load().Destination, input)
+	p.Drifts.Report(p.Log, p.engine.cfg.Path(), p.currentConfig(), input)
 }

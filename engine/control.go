@@ -93,7 +93,7 @@ func (e *Engine) StartSnapshot(ctx context.Context, destination string, o admin.
 	if err != nil {
 		return "", err
 	}
-	r, err := state.NewSnapshotRequest(p.settings.Load().Destination, &o)
+	r, err := state.NewSnapshotRequest(p.currentConfig(), &o)
 	if err != nil {
 		return "", err
 	}
@@ -118,7 +118,7 @@ func (e *Engine) StartSnapshot(ctx context.Context, destination string, o admin.
 		return "", fmt.Errorf("destination %s: %w: %w", destination, admin.ErrOrder, err)
 	}
 	if err == nil {
-		state.LogOutboxesIn(e.log, p.settings.Load().Destination, &r)
+		state.LogOutboxesIn(e.log, p.currentConfig(), &r)
 	}
 	return r.ID, err
 }

@@ -40,7 +40,7 @@ func (p *pipeline) heldBackFromClients() func(meta.Identity, *event.Table) bool 
 
 // heldBackFromAll is connector.Env.HeldBack. It also matches the work tables that nobody publishes.
 func (p *pipeline) heldBackFromAll(clients []string) func(tablename.Ref) bool {
-	d := p.settings.Load().Destination
+	d := p.currentConfig()
 	var recipients []*factory.Selection
 	copies := tablefilter.NewCopies(nil, nil)
 	for i := range d.Sinks {
@@ -62,7 +62,7 @@ func (p *pipeline) heldBackFromAll(clients []string) func(tablename.Ref) bool {
 
 // snapshotRecipients is connector.Env.Recipients.
 func (p *pipeline) snapshotRecipients(ctx context.Context, r *snapshot.Request) (connector.RecipientsOf, error) {
-	return p.With(p.settings.Load().Destination).SnapshotRecipients(ctx, r)
+	return p.current().SnapshotRecipients(ctx, r)
 }
 
 // awaitPublishedCopies stops a sink before its settings hold back a table that it has published.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -112,7 +111,7 @@ func (f *fetcher) subscribe(ctx context.Context, p *pipeline) error {
 		return err
 	}
 	defer p.joining.Unlock()
-	cursors, err := state.ListCursors(ctx, p.Store, p.Config.Name)
+	cursors, err := p.ListCursors(ctx)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 // reviewHeldBack records the held-back tables, and which of them have rows from before the reader's start.
 func (p *pipeline) reviewHeldBack(ctx context.Context) error {
-	if !factory.HasRowRules(p.settings.Load().Destination) {
+	if !factory.HasRowRules(p.currentConfig()) {
 		return nil
 	}
 	if err := p.History.Load(ctx); err != nil {

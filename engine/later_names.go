@@ -11,7 +11,7 @@ import (
 )
 
 // ruleDigest is connector.Env.RuleDigest.
-func (p *pipeline) ruleDigest() string { return factory.RuleDigest(p.settings.Load().Destination) }
+func (p *pipeline) ruleDigest() string { return factory.RuleDigest(p.currentConfig()) }
 
 // awaitLaterNames holds a sink back until its rules cover the renames in the reader's backlog
 // (I16: no protected value is published under another name). A reader does that itself when it

@@ -12,14 +12,14 @@ import (
 func (p *pipeline) noteFirstSinks() error {
 	ctx, cancel := context.WithTimeout(p.soft, state.Timeout)
 	defer cancel()
-	return errcode.StateAccess.Wrap(p.With(p.settings.Load().Destination).NoteFirstSinks(ctx, p.matched))
+	return errcode.StateAccess.Wrap(p.current().NoteFirstSinks(ctx, p.matched))
 }
 
 // awaitFirstDecisions stops a sink that has never run, while its file leaves open a question
 // whose default would leak or shift values. The sink keeps its cursor meanwhile.
 func (r *sinkRunner) awaitFirstDecisions(ctx context.Context) error {
 	p := r.pipeline
-	d := p.With(p.settings.Load().Destination)
+	d := p.current()
 	return r.throughOutages(ctx, "cannot compare a new sink with the source; retrying", func() error {
 		saved, err := d.SinkState(ctx, r.cfg)
 		if err != nil || state.LastRecipe(saved) != nil {

@@ -72,6 +72,12 @@ type pipeline struct {
 	final    *server.DestinationStatus // set by close
 }
 
+// currentConfig returns the configuration since the last reload. Config is that of the pipeline's start.
+func (p *pipeline) currentConfig() *config.Destination { return p.settings.Load().Destination }
+
+// current returns the saved state with currentConfig.
+func (p *pipeline) current() *state.Destination { return p.With(p.currentConfig()) }
+
 // restart is the stop cause that asks for a new pipeline under the same lease.
 type restart struct {
 	error
@@ -261,7 +267,7 @@ func (p *pipeline) failStart(err error) {
 // restartIfRecoverable requests a restart if recovery can resolve the error of that
 // subscription, or for "" of the destination.
 func (p *pipeline) restartIfRecoverable(client string, err error) bool {
-	skipsErrant := client == "" && recovery.SkipsErrant(p.settings.Load().Destination, err)
+	skipsErrant := client == "" && recovery.SkipsErrant(p.currentConfig(), err)
 	switch {
 	case errors.Is(err, event.ErrAnotherServer):
 		p.stop(&restart{error: err})

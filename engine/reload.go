@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/meta"
@@ -133,7 +134,7 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 			}
 		}
 	}
-	all := slices.DeleteFunc(slices.Clone(e.supervisors()), func(s *supervisor) bool { return slices.Contains(plan.removed, s) })
+	all := lists.Without(e.supervisors(), plan.removed...)
 	var wg sync.WaitGroup
 	for _, u := range plan.updates {
 		if u.old == nil {

@@ -38,7 +38,7 @@ func (r *sinkRunner) driftRecorder() event.DriftRecorder {
 	}
 	merges := &verify.Merges{Sink: r.cfg.Name, Drift: p.Drifts, NewPreviewer: func() (*encode.Previewer, error) {
 		s := p.settings.Load()
-		return factory.NewPreviewer(s.global, s.Destination, r.cfg, bridge.UniqueKeys, func(string) int32 { return 0 })
+		return factory.NewPreviewer(s.global, s.Destination, r.cfg, bridge.UniqueKeys, nil)
 	}}
 	return struct {
 		*state.DriftRecorder

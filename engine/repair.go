@@ -32,18 +32,12 @@ const (
 // driftRecorder returns the recorder for one sink, or for "" all.
 func (p *pipeline) driftRecorder(sink string) *state.DriftRecorder {
 	return &state.DriftRecorder{Log: p.Drifts, Logger: p.Log, Path: p.engine.cfg.Path(), Only: sink, Keep: p.cascades.Keep, History: p.History,
-		Settings: func() *config.Destination { return p.settings.Load().Destination }}
+		Settings: p.currentConfig}
 }
 
 // repairsCascades reports whether any sink needs the parent keys of cascades.
 func (p *pipeline) repairsCascades() bool {
-	sinks := p.settings.Load().Sinks
-	for i := range sinks {
-		if sinks[i].AutoRepair != nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.currentConfig().Sinks, func(s config.Sink) bool { return s.AutoRepair != nil })
 }
 
 // trackSettings voids the proofs that the settings or the server outdate, before a sink runs.
@@ -262,7 +256,7 @@ func (h repairHost) Publish(ctx context.Context, r *verify.Request, cause event.
 // addDrift adds the drift records and table states to the status of sinks. Its cost grows
 // with the tables, so the checks of Ready do without it.
 func (p *pipeline) addDrift(sinks []admin.Sink) {
-	path, settings := p.engine.cfg.Path(), p.settings.Load().Destination
+	path, settings := p.engine.cfg.Path(), p.currentConfig()
 	for i := range sinks {
 		name, out := sinks[i].Name, sinks[i].SinkNotes
 		if out == nil { // a client

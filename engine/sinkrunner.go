@@ -98,7 +98,7 @@ func (r *sinkRunner) build() error {
 	env.BeforeFirstRun = r.refuseUsedTopics
 	counter := loading.Counter{Sink: r.cfg, Saved: r.pipeline.Destination, Source: r.pipeline.source}
 	env.Loading = func(ctx context.Context, cursor *event.Cursor) (int, error) {
-		return counter.Count(ctx, r.pipeline.settings.Load().Destination, cursor)
+		return counter.Count(ctx, r.pipeline.currentConfig(), cursor)
 	}
 	publisher, err := factory.NewPublisher(r.replayer.Global, r.replayer.Config, r.cfg, r.guarded(r.client), r.pipeline.source, env)
 	if err != nil {

@@ -147,9 +147,8 @@ func (r *sinkRunner) status(ring server.DestinationStatus, reader connector.Stat
 	if parts == nil && !r.open.Load() {
 		b.Err = nil // it was closed on purpose
 	}
-	kind, _ := factory.Kind(r.cfg)
 	out := admin.Sink{
-		Name: r.cfg.Name, Kind: kind, State: b.State.String(), Traffic: r.traffic,
+		Name: r.cfg.Name, Kind: r.cfg.Kind(), State: b.State.String(), Traffic: r.traffic,
 		Messages: b.Messages, Bytes: b.Bytes, InFlight: b.Sink.InFlight, FlightBytes: b.Sink.Bytes,
 		Retries: b.Sink.Retries, Commits: b.Sink.Commits, Spread: b.Sink.Spread, Hanging: b.Sink.Hanging,
 		Throttled: b.Sink.Throttled, ThrottledSeconds: b.Sink.ThrottledFor.Seconds(),

@@ -110,7 +110,7 @@ func (p *pipeline) describer(r *sinkRunner) drift.Describer {
 		return (f.Client == "" || f.Client == client) && !recovery.OnlyDelays(f.Code)
 	}
 	clusterKnown := r.publisher.Load().Bridge.Status().Restored
-	w := state.NewDescriber(p.engine.cfg.Path(), p.settings.Load().Destination, r.cfg.Name)
+	w := state.NewDescriber(p.engine.cfg.Path(), p.currentConfig(), r.cfg.Name)
 	w.Settings.Interrupted = !clusterKnown || slices.ContainsFunc(p.failures.list(), lost) || p.purgedError(client) != nil || p.readsOtherServer(r)
 	return w
 }
@@ -173,7 +173,7 @@ func listRoutes(ctx context.Context, source factory.Source, history *schema.Hist
 
 func (routes tableRoutes) addSink(ctx context.Context, cfg *settings, sink *config.Sink, history *schema.History, names []tablename.Ref) error {
 	// Keys and partitions do not affect topics.
-	previewer, err := factory.NewPreviewer(cfg.global, cfg.Destination, sink, bridge.UniqueKeys, func(string) int32 { return 0 })
+	previewer, err := factory.NewPreviewer(cfg.global, cfg.Destination, sink, bridge.UniqueKeys, nil)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // names. An ordinary table can have such a name, and nothing is dropped silently (I3). Each online schema
 // change makes such tables, so only check warns about them.
 func (p *pipeline) logCopies(tables ...tablename.Ref) {
-	d := p.settings.Load().Destination
+	d := p.currentConfig()
 	for i := range d.Sinks {
 		s := &d.Sinks[i]
 		if !s.Mirror {

@@ -337,8 +337,6 @@ func (c *Column) appendLogical(dst, raw []byte) ([]byte, error) {
 	return appendINET6(dst, a), nil
 }
 
-const hexDigits = "0123456789abcdef"
-
 func appendINET4(dst, a []byte) []byte { return netip.AddrFrom4([4]byte(a)).AppendTo(dst) }
 
 // appendINET6 writes what MariaDB's Inet6::to_string does: the longest run of

@@ -2,11 +2,11 @@ package server
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // leaveRing moves a subscription and its unacknowledged events to a private ring,
@@ -16,7 +16,7 @@ func (c *core) leaveRing(s *sub) {
 	f := &feed{owner: s, placed: c.placed, subs: []*sub{s}, start: transactionEnd(m.start), tail: transactionEnd(m.tail), open: m.open}
 	ring, rd := m.ring.Fork(s.rd)
 	m.ring.Detach(s.rd)
-	m.subs = slices.DeleteFunc(m.subs, func(x *sub) bool { return x == s })
+	m.subs = lists.Delete(m.subs, s)
 	f.ring = ring
 	s.feed, s.rd = f, rd
 	s.gen++

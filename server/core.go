@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/store"
 )
@@ -153,7 +154,7 @@ func (c *core) release(s *sub) {
 	if f.owner == s && c.main != nil && c.main.pinBy == f {
 		c.unpin()
 	}
-	f.subs = slices.DeleteFunc(f.subs, func(x *sub) bool { return x == s })
+	f.subs = lists.Delete(f.subs, s)
 	s.feed, s.rd, s.ahead, s.batches = nil, nil, false, nil
 	s.gen++
 }

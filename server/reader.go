@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 )
 
@@ -44,7 +45,7 @@ func (d *destination) read(f *feed) {
 func (d *destination) leave(f *feed, why error) {
 	if f.run.queued {
 		f.run.queued = false
-		d.queue = slices.DeleteFunc(d.queue, func(x *feed) bool { return x == f })
+		d.queue = lists.Delete(d.queue, f)
 	}
 	if f.run.reading && f.run.leave == nil {
 		f.run.leave = why

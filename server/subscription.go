@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -275,9 +276,7 @@ func (d *destination) firstCursor(ctx context.Context) (event.Cursor, []meta.Ski
 	consider := func(c event.Cursor, more []meta.Skip) {
 		all = append(all, transactionEnd(c))
 		for _, k := range more {
-			if !slices.Contains(skips, k) {
-				skips = append(skips, k)
-			}
+			skips = lists.AppendNew(skips, k)
 		}
 	}
 	d.mu.Lock()

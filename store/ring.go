@@ -3,9 +3,9 @@ package store
 import (
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // Ring holds consecutive events of one destination, indexed from [Ring.Low] up
@@ -225,7 +225,7 @@ func (r *Ring) Attach(i int64) *Reader {
 // Detach removes a reader and frees the events that only it retained. A ring
 // without readers keeps its events.
 func (r *Ring) Detach(rd *Reader) {
-	r.readers = slices.DeleteFunc(r.readers, func(x *Reader) bool { return x == rd })
+	r.readers = lists.Delete(r.readers, rd)
 	r.free()
 }
 

@@ -53,7 +53,7 @@ func (a *app) onRunningDestination(cmd *cobra.Command, run destinationFunc) {
 		if err := a.learnDestinations(ctx, o); err != nil {
 			return err
 		}
-		i, err := choose("destination", a.destination, destinationNames(o.Config))
+		i, err := choose("destination", a.destination, o.Config.DestinationNames())
 		if err != nil {
 			return err
 		}

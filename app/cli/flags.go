@@ -21,12 +21,12 @@ func (a *app) adminFlags(cmd *cobra.Command) {
 
 func (a *app) destinationFlag(cmd *cobra.Command, help string) {
 	cmd.Flags().StringVarP(&a.destination, "destination", "d", "", help)
-	a.completeFromConfig(cmd, "destination", destinationNames)
+	a.completeFromConfig(cmd, "destination", (*config.Config).DestinationNames)
 }
 
 func (a *app) completeSinks(cmd *cobra.Command, flag string) {
 	a.completeFromConfig(cmd, flag, func(cfg *config.Config) []string {
-		i, err := choose("destination", a.destination, destinationNames(cfg))
+		i, err := choose("destination", a.destination, cfg.DestinationNames())
 		if err != nil {
 			return nil
 		}

@@ -65,7 +65,7 @@ type destinationFunc func(context.Context, *operator.Operator, *config.Destinati
 // onDestination is onState for a command that works on exactly one destination.
 func (a *app) onDestination(cmd *cobra.Command, run destinationFunc) {
 	a.onState(cmd, func(ctx context.Context, o *operator.Operator) error {
-		i, err := choose("destination", a.destination, destinationNames(o.Config))
+		i, err := choose("destination", a.destination, o.Config.DestinationNames())
 		if err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (a *app) onSource(cmd *cobra.Command, run destinationFunc) {
 }
 
 func requireSource(cfg *config.Config, d *config.Destination) error {
-	i := slices.Index(destinationNames(cfg), d.Name)
+	i := slices.Index(cfg.DestinationNames(), d.Name)
 	if err := cfg.RequireSecrets(fmt.Sprintf("destinations[%d].source", i)); err != nil {
 		return configError{err}
 	}
@@ -95,7 +95,7 @@ func requireSource(cfg *config.Config, d *config.Destination) error {
 // checkDestinationFilter rejects an optional --destination that is not configured.
 func (a *app) checkDestinationFilter(cfg *config.Config) (err error) {
 	if a.destination != "" {
-		_, err = choose("destination", a.destination, destinationNames(cfg))
+		_, err = choose("destination", a.destination, cfg.DestinationNames())
 	}
 	return err
 }
@@ -114,13 +114,6 @@ func choose(flag, value string, names []string) (int, error) {
 		return 0, errcode.CLIUsage.Errorf("--%s is required; expected one of: %s", flag, strings.Join(names, ", "))
 	}
 	return 0, nil
-}
-
-func destinationNames(cfg *config.Config) (names []string) {
-	for i := range cfg.Destinations {
-		names = append(names, cfg.Destinations[i].Name)
-	}
-	return names
 }
 
 func sinkNames(d *config.Destination) (names []string) {

@@ -72,6 +72,7 @@ type recoverRun struct {
 	sink, choice, at, tables string
 
 	operator   *operator.Operator
+	selected   []*config.Destination
 	unhealthy  bool // the whole process
 	incomplete bool // the owner of a selected destination does not answer
 	skipped    bool // a selected destination was not checked, for any reason
@@ -103,25 +104,26 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 		return errcode.CLIUsage.New("--choice adopt needs --tables, because it deletes keys that another producer wrote")
 	}
 	r.operator = o
-	destinations, err := r.destinations(ctx)
+	var err error
+	r.selected, err = r.destinations(ctx)
 	if err != nil {
 		return err
 	}
 	switch {
 	case r.choice == drift.Adopt:
-		return r.adopt(ctx, destinations)
+		return r.adopt(ctx)
 	case drift.IsChoice(r.choice):
-		return r.applyToDrift(ctx, destinations)
+		return r.applyToDrift(ctx)
 	case r.tables != "":
 		return errcode.CLIUsage.New("--tables needs --choice acknowledge, delete or adopt")
 	}
 	if r.choice == recovery.Retry {
-		for _, d := range destinations {
+		for _, d := range r.selected {
 			o.EndLoginPauses(ctx, d)
 		}
 	}
 	out := &r.output
-	if out.Stops, err = r.list(ctx, destinations); err != nil {
+	if out.Stops, err = r.list(ctx); err != nil {
 		return err
 	}
 	out.Remaining = out.Stops
@@ -131,13 +133,13 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 			r.printTables()
 		}
 	}
-	applied, err := r.apply(ctx, destinations)
+	applied, err := r.apply(ctx)
 	if err != nil {
 		return err
 	}
 	if applied {
 		out.Unconfirmed = out.Running && !awaitPassed(ctx, out.Stops, o.Status)
-		if out.Remaining, err = r.list(ctx, destinations); err != nil {
+		if out.Remaining, err = r.list(ctx); err != nil {
 			return err
 		}
 	}
@@ -181,13 +183,13 @@ func (r *recoverRun) destinations(ctx context.Context) (selected []*config.Desti
 	return selected, err
 }
 
-func (r *recoverRun) list(ctx context.Context, destinations []*config.Destination) ([]admin.Stop, error) {
+func (r *recoverRun) list(ctx context.Context) ([]admin.Stop, error) {
 	stops := []admin.Stop{}
 	var elsewhere []error
 	r.output.Drift, r.output.Tables = nil, nil
 	silent := r.silentOwners(ctx)
 	r.incomplete = false
-	for _, d := range destinations {
+	for _, d := range r.selected {
 		if err := silent[d.Name]; err != nil {
 			r.incomplete = true
 			elsewhere = append(elsewhere, err)
@@ -206,7 +208,7 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 		r.output.Drift = append(r.output.Drift, result.Drift...)
 		r.output.Tables = append(r.output.Tables, result.Tables...)
 	}
-	if len(elsewhere) == len(destinations) {
+	if len(elsewhere) == len(r.selected) {
 		return nil, errors.Join(elsewhere...)
 	}
 	r.skipped = len(elsewhere) > 0
@@ -218,7 +220,7 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 }
 
 // apply applies the choice to the listed stops, or with --yes alone a safe retry.
-func (r *recoverRun) apply(ctx context.Context, destinations []*config.Destination) (applied bool, err error) {
+func (r *recoverRun) apply(ctx context.Context) (applied bool, err error) {
 	name := cmp.Or(r.choice, recovery.Retry)
 	chosen := map[string][]string{} // stop IDs by destination
 	for _, s := range r.output.Stops {
@@ -243,7 +245,7 @@ func (r *recoverRun) apply(ctx context.Context, destinations []*config.Destinati
 	if err := r.confirm(ctx); err != nil {
 		return false, err
 	}
-	for _, d := range destinations {
+	for _, d := range r.selected {
 		if ids := chosen[d.Name]; len(ids) > 0 {
 			if _, _, err := r.operator.Recover(ctx, d, admin.RecoverRequest{Sink: r.sink, Choice: name, Stops: ids}); err != nil {
 				return false, err

@@ -6,15 +6,14 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // adopt shows how many keys of other producers the selected tables have, and asks
 // the sinks to delete those.
-func (r *recoverRun) adopt(ctx context.Context, destinations []*config.Destination) error {
-	if err := r.listSelected(ctx, destinations); err != nil {
+func (r *recoverRun) adopt(ctx context.Context) error {
+	if err := r.listSelected(ctx); err != nil {
 		return err
 	}
 	out := &r.output
@@ -31,7 +30,7 @@ func (r *recoverRun) adopt(ctx context.Context, destinations []*config.Destinati
 	}
 	adopted := false
 	// Without adoptable keys, the answer to the request says why there are none.
-	for _, d := range destinations {
+	for _, d := range r.selected {
 		if counted, found := lastCounted(out.Tables, d.Name); found {
 			request := admin.RecoverRequest{Sink: r.sink, Choice: drift.Adopt, Tables: tablefilter.SplitList(r.tables), UpTo: counted}
 			result, _, err := r.operator.Recover(ctx, d, request)

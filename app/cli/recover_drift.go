@@ -16,13 +16,13 @@ import (
 )
 
 // listSelected lists the stops, and the drift records and table states that --tables selects.
-func (r *recoverRun) listSelected(ctx context.Context, destinations []*config.Destination) error {
+func (r *recoverRun) listSelected(ctx context.Context) error {
 	tables, out := tablefilter.SplitList(r.tables), &r.output
 	filter, err := tablefilter.New(tables)
 	if err != nil {
 		return errcode.CLIUsage.Errorf("--tables: %w", err)
 	}
-	if out.Stops, err = r.list(ctx, destinations); err != nil {
+	if out.Stops, err = r.list(ctx); err != nil {
 		return err
 	}
 	selected := func(name string) bool {
@@ -36,8 +36,8 @@ func (r *recoverRun) listSelected(ctx context.Context, destinations []*config.De
 }
 
 // applyToDrift shows the selected drift records, and applies the choice to them.
-func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.Destination) (err error) {
-	if err := r.listSelected(ctx, destinations); err != nil {
+func (r *recoverRun) applyToDrift(ctx context.Context) (err error) {
+	if err := r.listSelected(ctx); err != nil {
 		return err
 	}
 	out := &r.output
@@ -67,7 +67,7 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 		}
 	}
 	applied := false
-	for _, d := range destinations {
+	for _, d := range r.selected {
 		changed, err := r.applyToShown(ctx, d)
 		if err != nil {
 			return err

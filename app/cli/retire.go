@@ -32,7 +32,7 @@ will delete, and asks. If it is interrupted, run it again.`,
 		if *sink == "" && cmd.Flag("sink").Changed { // an unset shell variable must not select everything
 			return errcode.CLIUsage.New("--sink is empty").WithFix("name a sink, or omit the flag to retire the whole destination")
 		}
-		key := fmt.Sprintf("destinations[%d].sinks", slices.Index(destinationNames(o.Config), d.Name))
+		key := fmt.Sprintf("destinations[%d].sinks", slices.Index(o.Config.DestinationNames(), d.Name))
 		if i := slices.Index(sinkNames(d), *sink); i >= 0 {
 			key += fmt.Sprintf("[%d]", i)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 const (
@@ -62,7 +63,7 @@ func (a *app) printSinkTables(s *admin.Sink, now time.Time) {
 		counts = comparedCount(notes.Checked)
 	}
 	summary := slices.Concat([]string{counts, recordCounts(otherRecords)}, keyCounts(otherTables), workTexts(notes, now))
-	summary = slices.DeleteFunc(summary, func(text string) bool { return text == "" })
+	summary = lists.Delete(summary, "")
 	if len(summary) > 0 {
 		a.field("tables", withoutControls("sink "+s.Name+": "+strings.Join(summary, "; ")))
 	}

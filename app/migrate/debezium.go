@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // debeziumKeys identify a connector's file.
@@ -185,7 +186,7 @@ func (d *debezium) translateSkippedOperations() {
 	var skip []string
 	for _, operation := range operations {
 		if name, ok := map[string]string{"c": "insert", "u": "update", "d": "delete"}[operation]; ok {
-			skip = appendNew(skip, name)
+			skip = lists.AppendNew(skip, name)
 		} else if !slices.Contains([]string{"t", "r", "none"}, operation) {
 			o.reject("the supported values are c, u, d, t and none")
 		}

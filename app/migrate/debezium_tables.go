@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -107,7 +108,7 @@ func (d *debezium) translateColumns() {
 			length, _ := strconv.Atoi(m[2]) // at most nine digits
 			d.addLengthRules(o, m[1] == "mask.with", length)
 		} else if m := hashOption.FindStringSubmatch(o.key); m != nil {
-			salts = appendNew(salts, m[3])
+			salts = lists.AppendNew(salts, m[3])
 			d.addHashRules(o, m[1] != "", strings.ToLower(m[2]), slices.Index(salts, m[3]))
 		} else {
 			o.reject("unknown mask or hash algorithm")

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -53,7 +54,7 @@ func (r *tableRules) dropUndone(filter *option) {
 		r.warn("%s: %s is left out, because the later rule for %s includes its tables again; Maxwell publishes them too", filter.Option, r.tables[u.Exclusion], r.tables[u.By])
 		r.tables[u.Exclusion] = ""
 	}
-	r.tables = slices.DeleteFunc(r.tables, func(p string) bool { return p == "" })
+	r.tables = lists.Delete(r.tables, "")
 }
 
 func (r *tableRules) addFilter(o *option) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // File is the content of an input file.
@@ -243,7 +244,7 @@ func (t *translator) sinkKind(o *option, choices ...string) string {
 }
 
 func (t *translator) warn(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); t.spend(len(t.result.Warnings)) && !slices.Contains(t.result.Warnings, text) {
-		t.result.Warnings = append(t.result.Warnings, text)
+	if text := fmt.Sprintf(format, args...); t.spend(len(t.result.Warnings)) {
+		t.result.Warnings = lists.AppendNew(t.result.Warnings, text)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // section is a YAML mapping that keeps its keys in insertion order.
@@ -40,7 +42,7 @@ func (s *section) has(key string) bool { return s.values[key] != nil }
 func (s *section) remove(key string) any {
 	value := s.values[key]
 	delete(s.values, key)
-	s.keys = slices.DeleteFunc(s.keys, func(k string) bool { return k == key })
+	s.keys = lists.Delete(s.keys, key)
 	return value
 }
 

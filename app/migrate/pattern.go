@@ -254,15 +254,6 @@ func unique(list []string) []string {
 	})
 }
 
-func appendNew(list []string, items ...string) []string {
-	for _, item := range items {
-		if !slices.Contains(list, item) {
-			list = append(list, item)
-		}
-	}
-	return list
-}
-
 func exclusions(patterns []string) []string { return product([]string{"!"}, "", patterns) }
 
 func isLiteral(pattern string) bool { return !strings.ContainsAny(pattern, `*?\`) }

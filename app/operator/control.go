@@ -12,7 +12,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/control/state"
@@ -67,7 +66,7 @@ func (o *Operator) explainStopped(ctx context.Context, unreachable error) error 
 	}
 	stopped := &StoppedError{Unreachable: unreachable}
 	_, _ = o.inspect(ctx, func(ctx context.Context, store state.Store) error { // it only adds detail
-		for _, name := range o.destinations("") {
+		for _, name := range o.Config.DestinationNames() {
 			failures, _ := state.LoadFailures(ctx, store, name)
 			for _, f := range failures {
 				stopped.Failures = append(stopped.Failures, LastFailure{
@@ -95,7 +94,7 @@ func (o *Operator) SetPaused(ctx context.Context, d *config.Destination, sink st
 	}
 	err := o.callAPI(ctx, sinkPath(d, sink)+action, struct{}{}, new(admin.Answer))
 	if !o.isStopped(err) {
-		return Target{Running: true, Location: o.adminURL()}, err
+		return o.runningTarget(), err
 	}
 	var names []string
 	for _, s := range d.Sinks {
@@ -103,7 +102,7 @@ func (o *Operator) SetPaused(ctx context.Context, d *config.Destination, sink st
 			names = append(names, s.Name)
 		}
 	}
-	return Target{Location: factory.StateLocation(o.Config)}, o.editStopped(ctx, d, err, func(store meta.Backend, _ meta.Lease) error {
+	return o.savedTarget(), o.editStopped(ctx, d, err, func(store meta.Backend, _ meta.Lease) error {
 		pauses, err := state.LoadPauses(ctx, store, d.Name)
 		if err != nil {
 			return err
@@ -126,7 +125,7 @@ func (o *Operator) Rewind(ctx context.Context, d *config.Destination, sink strin
 		if err == nil {
 			err = o.callAPI(ctx, path, request, &plan)
 		}
-		return plan, Target{Running: true, Location: o.adminURL()}, err
+		return plan, o.runningTarget(), err
 	}
 	if err := requireSource(); err != nil && !request.Cancel {
 		return plan, Target{}, err
@@ -144,7 +143,7 @@ func (o *Operator) Rewind(ctx context.Context, d *config.Destination, sink strin
 		}
 		return err
 	}))
-	return plan, Target{Location: factory.StateLocation(o.Config)}, err
+	return plan, o.savedTarget(), err
 }
 
 func (o *Operator) confirmRewind(id meta.Identity, request admin.RewindRequest, plan admin.RewindResult) error {
@@ -175,7 +174,7 @@ func (o *Operator) editStopped(ctx context.Context, d *config.Destination, unrea
 		return errors.Join(unreachable, err)
 	}
 	if o.adminURL() == "" && errors.Is(o.socketErr, adminsocket.ErrNoProcess) {
-		unreachable = errcode.CLIAdminUnreachable.Errorf("the state in %s is in use, but no process listens at its socket", factory.StateLocation(o.Config)).
+		unreachable = errcode.CLIAdminUnreachable.Errorf("the state in %s is in use, but no process listens at its socket", o.stateLocation()).
 			WithFix("if binlogmq is starting or stopping, rerun the command; otherwise stop it first")
 	}
 	err := o.withLease(ctx, d.Name, change)

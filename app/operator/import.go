@@ -63,10 +63,8 @@ func (o *Operator) importDestination(ctx context.Context, name string, export *i
 	}
 	done += fmt.Sprintf("Cursors imported: %d.", len(export.Cursors))
 	d := &config.Destination{Name: name}
-	for _, configured := range o.Config.Destinations {
-		if configured.Name == name { // for the records of outboxes
-			d.Tables, d.Sinks = configured.Tables, configured.Sinks
-		}
+	if configured := o.Config.FindDestination(name); configured != nil { // for the records of outboxes
+		d.Tables, d.Sinks = configured.Tables, configured.Sinks
 	}
 	return o.editCursors(ctx, d, func(_ *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
 		w, err := editor.Import(export.Export)

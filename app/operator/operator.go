@@ -45,6 +45,8 @@ type Operator struct {
 
 func (o *Operator) printf(format string, args ...any) { fmt.Fprintf(o.Out, format+"\n", args...) }
 
+func (o *Operator) stateLocation() string { return factory.StateLocation(o.Config) }
+
 // edit describes the state's location and calls change while holding the lease
 // of a stopped destination.
 func (o *Operator) edit(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {
@@ -53,7 +55,7 @@ func (o *Operator) edit(ctx context.Context, destination string, change func(met
 			WithFix("stop it, then rerun the command from its working directory")
 	}
 	return o.withLease(ctx, destination, func(store meta.Backend, lease meta.Lease) error {
-		o.printf("State: %s", factory.StateLocation(o.Config))
+		o.printf("State: %s", o.stateLocation())
 		if err := change(store, lease); err != nil {
 			return err
 		}

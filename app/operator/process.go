@@ -45,14 +45,11 @@ func (o *Operator) adminURL() string {
 		}
 		return strings.TrimRight(base, "/")
 	}
-	host, port, err := net.SplitHostPort(o.Config.Admin.Listen)
+	_, port, err := net.SplitHostPort(o.Config.Admin.Listen)
 	if err != nil || port == "0" {
 		return ""
 	}
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "localhost"
-	}
-	return scheme + net.JoinHostPort(host, port)
+	return factory.DashboardURL(o.Config.Admin.Listen, o.Config.Admin.TLS != nil)
 }
 
 // probe returns the health report of the process at the admin address, or nil.
@@ -122,11 +119,11 @@ func (o *Operator) verifyProcess(ctx context.Context) error {
 	if o.verified = report.StateLocation == "" || o.usesConfiguredState(report); o.verified {
 		return nil
 	}
-	return errcode.ControlOtherState.Errorf("the process at %s uses the state in %s, but %s names %s", o.adminURL(), report.StateLocation, o.Config.Path(), factory.StateLocation(o.Config))
+	return errcode.ControlOtherState.Errorf("the process at %s uses the state in %s, but %s names %s", o.adminURL(), report.StateLocation, o.Config.Path(), o.stateLocation())
 }
 
 func (o *Operator) usesConfiguredState(process *admin.Report) bool {
-	own, other := factory.StateLocation(o.Config), process.StateLocation
+	own, other := o.stateLocation(), process.StateLocation
 	dir := o.Config.Meta.File.Directory
 	switch remote := o.AdminURL != ""; {
 	case o.Config.Meta.Shared() && remote: // another node may reach the store under another name

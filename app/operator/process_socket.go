@@ -14,7 +14,7 @@ func (o *Operator) useSocket(ctx context.Context) bool {
 	if o.AdminURL != "" || o.Config.Meta.Shared() {
 		return false
 	}
-	dir := factory.StateLocation(o.Config)
+	dir := o.stateLocation()
 	if !filepath.IsAbs(o.Config.Meta.File.Directory) {
 		dir = o.findDirectory(ctx)
 	}
@@ -28,7 +28,7 @@ func (o *Operator) useSocket(ctx context.Context) bool {
 // findDirectory resolves a relative state directory, which starts at the working directory of
 // the process. That may differ from the command's, where another pipeline may be running.
 func (o *Operator) findDirectory(ctx context.Context) string {
-	here := factory.StateLocation(o.Config)
+	here := o.stateLocation()
 	other := *o
 	for _, dir := range []string{here, ""} { // "" asks the listener
 		other.socketDir = dir

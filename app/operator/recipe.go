@@ -54,7 +54,7 @@ func (o *Operator) recipeSources(ctx context.Context, d *config.Destination, s *
 	if err != nil {
 		o.Log.Warn("cannot read the saved state", "error", err, "hint", "keys are chosen as in a new sink")
 	}
-	previewer, err := factory.NewPreviewer(o.Config, d, s, rule, func(string) int32 { return 0 })
+	previewer, err := factory.NewPreviewer(o.Config, d, s, rule, nil)
 	if err != nil {
 		return nil, err
 	}

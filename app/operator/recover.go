@@ -27,9 +27,9 @@ func (o *Operator) Recover(ctx context.Context, d *config.Destination, request a
 		err = o.callAPI(ctx, path, request, &result)
 	}
 	if !o.isStopped(err) {
-		return result, Target{Running: true, Location: o.adminURL()}, err
+		return result, o.runningTarget(), err
 	}
-	if err := o.Config.RequireSecrets(fmt.Sprintf("destinations[%d].source", slices.Index(o.destinations(""), d.Name))); err != nil {
+	if err := o.Config.RequireSecrets(fmt.Sprintf("destinations[%d].source", slices.Index(o.Config.DestinationNames(), d.Name))); err != nil {
 		return result, Target{}, err
 	}
 	// The lease proves that no process runs, even for a listing.
@@ -37,7 +37,7 @@ func (o *Operator) Recover(ctx context.Context, d *config.Destination, request a
 		result, err = o.recoverStopped(ctx, d, x, request)
 		return err
 	}))
-	return result, Target{Location: factory.StateLocation(o.Config)}, err
+	return result, o.savedTarget(), err
 }
 
 // EndLoginPauses asks a running process to try refused logins again now. It retries no stop.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/control/state"
@@ -21,7 +20,7 @@ func (o *Operator) ResetSink(ctx context.Context, d *config.Destination, sink st
 		s := saved.Find(state.SinkID(d.Name, sink).Client)
 		switch {
 		case s.IsNew():
-			return nil, errcode.CLINotFound.Errorf("%s has no cursor in %s", s.ID, factory.StateLocation(o.Config)).WithFix("create one with: binlogmq cursor set")
+			return nil, errcode.CLINotFound.Errorf("%s has no cursor in %s", s.ID, o.stateLocation()).WithFix("create one with: binlogmq cursor set")
 		case s.Record == nil, errcode.Of(s.Err) == errcode.SinkStateUnreadable:
 			return nil, s.Err
 		case s.Rewind != nil:

@@ -23,6 +23,10 @@ type Target struct {
 	Location string `json:"location"` // the admin URL or socket, or the state's location
 }
 
+func (o *Operator) runningTarget() Target { return Target{Running: true, Location: o.adminURL()} }
+
+func (o *Operator) savedTarget() Target { return Target{Location: o.stateLocation()} }
+
 // SnapshotStatus is the snapshot queue and progress of a destination.
 type SnapshotStatus struct {
 	Destination string `json:"destination"`
@@ -87,14 +91,14 @@ func (o *Operator) changeSnapshots(ctx context.Context, destination string, onli
 	if o.findProcess(ctx, destination) == nil && !o.useSocket(ctx) {
 		err := o.withLease(ctx, destination, func(store meta.Backend, _ meta.Lease) error { return offline(state.NewSnapshotLog(store, destination)) })
 		if !errors.As(err, new(*file.LockedError)) && !errors.As(err, &owned) {
-			return Target{Location: factory.StateLocation(o.Config)}, err
+			return o.savedTarget(), err
 		}
 	}
 	err := online()
 	if err != nil && owned != nil {
 		err = fmt.Errorf("destination %s runs on %s: %w", destination, owned.Owner, err)
 	}
-	return Target{Running: true, Location: o.adminURL()}, err
+	return o.runningTarget(), err
 }
 
 // Snapshots reports on a destination, or on all for "". It reads the saved state
@@ -104,7 +108,7 @@ func (o *Operator) Snapshots(ctx context.Context, destination string) ([]Snapsho
 	for _, name := range o.destinations(destination) {
 		s := SnapshotStatus{Destination: name}
 		err := o.callProcess(ctx, name, "/snapshot", nil, &s.Snapshot)
-		s.Target = Target{Running: true, Location: o.adminURL()}
+		s.Target = o.runningTarget()
 		if err != nil && o.AdminURL == "" && errcode.Of(err) != errcode.ControlOtherState {
 			s.Running = false
 			s.Location, err = o.inspect(ctx, func(ctx context.Context, store state.Store) error {

@@ -41,7 +41,7 @@ func (t Target) MissingSettings(s *config.Sink) []string {
 	sink.need(s.Key == "primary_key", "key: primary_key")
 	sink.need(s.KeyChange == "split", "key_change: split")
 	sink.need(s.Oversize != "split", "oversize: stop")
-	sink.need(s.Compatibility == config.CompatibleNone, "compatibility: none")
+	sink.need(!s.Imitates(), "compatibility: none")
 	sink.need(s.Codec == codec, "codec: "+codec)
 	sink.need(*s.Tombstones, "tombstones: true")
 	if codec == "debezium" {

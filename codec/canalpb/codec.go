@@ -199,19 +199,19 @@ func appendHeader(dst []byte, e *event.Event) (_ []byte, header int) {
 func shutHeader(dst []byte, header int, e *event.Event) []byte {
 	var buf [128]byte
 	if s := e.Snapshot(); s != nil {
-		dst = appendPair(dst, headerProps, "snapshot", s.Append(buf[:0]))
+		dst = appendProperty(dst, "snapshot", s.Append(buf[:0]))
 	} else if e.Txn != nil && !e.Txn.GTID.IsZero() {
 		gtid := e.Txn.GTID.Append(buf[:0])
-		dst = appendPair(dst, headerProps, "curtGtid", gtid)
+		dst = appendProperty(dst, "curtGtid", gtid)
 		dst = protowire.AppendBytes(append(dst, headerGTID), gtid)
 	}
 	canalwire.CloseLength(dst, header, small)
 	return dst
 }
 
-func appendPair(dst []byte, tag byte, key string, value []byte) []byte {
+func appendProperty(dst []byte, key string, value []byte) []byte {
 	size := protowire.SizeBytes(len(key)) + protowire.SizeBytes(len(value)) + 2
-	dst = protowire.AppendVarint(append(dst, tag), uint64(size))
+	dst = protowire.AppendVarint(append(dst, headerProps), uint64(size))
 	dst = protowire.AppendString(append(dst, pairKey), key)
 	return protowire.AppendBytes(append(dst, pairValue), value)
 }
@@ -249,7 +249,7 @@ func (c *Codec) appendDDL(dst []byte, e *event.Event, sql []byte) []byte {
 	dst = appendText(append(dst, headerSchema), []byte(schema))
 	dst = appendText(append(dst, headerTable), []byte(table))
 	dst = append(dst, headerEvent, byte(kind))
-	dst = appendPair(dst, headerProps, "tables", codec.AppendTables(nil, e.Stmt))
+	dst = appendProperty(dst, "tables", codec.AppendTables(nil, e.Stmt))
 	dst = shutHeader(dst, header, e)
 	dst, store := canalwire.OpenLength(append(dst, entryKind, entryRows, entryStore), large)
 	dst = append(dst, changeEvent, byte(kind), changeDDL, 1)
@@ -279,7 +279,7 @@ func (c *Codec) openRows(dst []byte, e *event.Event, p *plan, op event.Op, rows 
 	dst = append(dst, p.names...)
 	dst = append(dst, headerEvent, byte(kind))
 	var buf [20]byte
-	dst = appendPair(dst, headerProps, "rowsCount", strconv.AppendUint(buf[:0], rows, 10))
+	dst = appendProperty(dst, "rowsCount", strconv.AppendUint(buf[:0], rows, 10))
 	dst = shutHeader(dst, header, e)
 	dst, store = canalwire.OpenLength(append(dst, entryKind, entryRows, entryStore), large)
 	return append(dst, changeEvent, byte(kind), changeDDL, 0), store, nil

@@ -17,8 +17,7 @@ func Filter(s *config.Sink) string { return strings.Join(s.Tables, ",") }
 
 // TopicNames is encode.TopicNames with the naming rules of a sink.
 func TopicNames(s *config.Sink, template, destination string) (topic func(schema, table string) (string, error), err error) {
-	_, names := Kind(s)
-	return encode.TopicNames(template, destination, names, s.Compatibility == config.CompatibleDebezium || s.Compatibility == config.CompatibleMaxwell)
+	return encode.TopicNames(template, destination, namingRules(s), s.Compatibility == config.CompatibleDebezium || s.Compatibility == config.CompatibleMaxwell)
 }
 
 // sinkLogger returns nil for nil.
@@ -55,8 +54,8 @@ func BridgeOptions(d *config.Destination, s *config.Sink, c bridge.Client, out s
 	o.Transactions = transactions(s)
 	o.OldKeyTombstones = DeletesOldKeys(s)
 	o.Safeguards = Safeguards(s)
-	o.TextSchema, o.KeyValue = textSchema(s), keyValue(s)
-	_, o.Names = Kind(s)
+	o.TextSchema, o.KeyValue = textSchema(s), s.UsesKeyValue()
+	o.Names = namingRules(s)
 	o.Client, o.Sink = c, out
 	o.Logger = log
 	o.Born, o.DrainTimeout = time.Now(), drain

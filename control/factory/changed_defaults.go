@@ -124,7 +124,7 @@ func VersionedChange(was, now string) DefaultChange {
 
 // DefaultChanges compares a sink with the output settings that it last ran with, which may be nil.
 func DefaultChanges(s *config.Sink, saved *bridge.Recipe) (changes []DefaultChange) {
-	if saved == nil || s.Compatibility != config.CompatibleNone {
+	if saved == nil || s.Imitates() {
 		return nil
 	}
 	earlier, err := savedSink(s, saved)

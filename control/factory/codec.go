@@ -47,17 +47,17 @@ func newCodec(s *config.Sink, log *slog.Logger) (codec.Codec, error) {
 func keyOffsets(s *config.Sink) bool {
 	zone, err := units.ParseZone(s.TimeZone)
 	switch {
-	case err != nil, zone == time.UTC, s.Codec == "debezium", s.Codec == "avro":
+	case err != nil, zone == time.UTC, s.FollowsDebezium():
 		return false
 	case s.KeyOffsets != nil:
 		return *s.KeyOffsets
 	}
-	return s.Compatibility == config.CompatibleNone && timeformat.SetsClocksBack(zone)
+	return !s.Imitates() && timeformat.SetsClocksBack(zone)
 }
 
 // TimeFormats returns the patterns that the codec of a valid sink uses.
 func TimeFormats(s *config.Sink) timeformat.Set {
-	if s.Codec != "debezium" && s.Codec != "avro" {
+	if !s.FollowsDebezium() {
 		return nil
 	}
 	zone, _ := units.ParseZone(s.TimeZone)
@@ -78,8 +78,7 @@ func newCanalEncoder(enum string, zone *time.Location, keyOffsets bool) (*canalp
 // DeletesKeys reports whether a delete ends with a null value, which compaction honors.
 func DeletesKeys(s *config.Sink) bool {
 	u := s.Debezium.Unwrap
-	canUnwrap := s.Codec == "debezium" || s.Codec == "avro"
-	if u == nil || !canUnwrap {
+	if u == nil || !s.FollowsDebezium() {
 		return *s.Tombstones
 	}
 	deleteIsNull := u.Deletes == "tombstone" && s.Codec == "avro"

@@ -84,7 +84,7 @@ func restoreDebezium(d, current config.Debezium) config.Debezium {
 
 // identify returns the stored identity of the codec of s.
 func identify(s *config.Sink) (string, error) {
-	id := codecID{Name: s.Codec, TimeZone: s.TimeZone, KeyValue: keyValue(s), KeyOffsets: keyOffsets(s)}
+	id := codecID{Name: s.Codec, TimeZone: s.TimeZone, KeyValue: s.UsesKeyValue(), KeyOffsets: keyOffsets(s)}
 	switch s.Codec {
 	case "canal-json":
 		id.CanalJSON = &s.CanalJSON
@@ -129,7 +129,7 @@ func restoreCodec(s *config.Sink, text string) error {
 	if r := id.Registry; r != nil {
 		s.Avro.Registry = &config.Registry{URL: r.URL, AutoRegister: &r.AutoRegister, SubjectStrategy: r.SubjectStrategy}
 	}
-	if s.Pulsar != nil && id.KeyValue != keyValue(s) {
+	if s.Pulsar != nil && id.KeyValue != s.UsesKeyValue() {
 		s.Pulsar = new(*s.Pulsar)
 		s.Pulsar.Producer = pulsar.ProducerWire
 		s.Pulsar.Schema = "json" // the other values are not saved, and the topics of each accept this one

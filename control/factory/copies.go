@@ -65,7 +65,7 @@ func NewSelection(d *config.Destination, s *config.Sink, history *schema.History
 
 // SavedSelection is like [NewSelection] for saved output settings.
 func SavedSelection(r *bridge.Recipe, history *schema.History) *Selection {
-	patterns := strings.FieldsFunc(r.Filter, func(r rune) bool { return r == ',' })
+	patterns := r.FilterPatterns()
 	return newSelection(r.Tables, patterns, protectingRules(r.Rules), history)
 }
 

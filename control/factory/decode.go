@@ -32,7 +32,7 @@ func FlatLayout(s *config.Sink) *Layout {
 		if l.DropsDeletes = s.Flat.Deletes == "drop"; s.Flat.Deletes == "flag" {
 			l.Deleted = *s.Flat.Prefix + "deleted"
 		}
-	case u != nil && (s.Codec == "debezium" || s.Codec == "avro"):
+	case u != nil && s.FollowsDebezium():
 		fields, _ := envelope.ParseAll(u.Fields, *u.FieldPrefix) // the configuration is valid
 		for _, f := range fields {
 			l.Added = append(l.Added, f.Name)

@@ -32,7 +32,7 @@ func UndecidedColumns(ctx context.Context, source Source, d *config.Destination,
 	if err := source.Outlines(ctx, nil, func(connector.Outline) {}); err != nil {
 		return nil, err
 	}
-	published := MatchTables(PublishedTables(d, s), earlier.Tables, strings.FieldsFunc(earlier.Filter, func(r rune) bool { return r == ',' }))
+	published := MatchTables(PublishedTables(d, s), earlier.Tables, earlier.FilterPatterns())
 	var ofSink, ofDestination undecided
 	err = source.Outlines(ctx, nil, func(o connector.Outline) {
 		t := o.Table.Ref()

@@ -52,7 +52,7 @@ func transactions(s *config.Sink) *encode.Transactions {
 
 func metadataSchemas(s *config.Sink) encode.Schemas {
 	d, avro := &s.Debezium, s.Codec == "avro"
-	if s.Codec != "debezium" && !avro {
+	if !s.FollowsDebezium() {
 		return encode.Schemas{}
 	}
 	enabled := *d.Schemas && !avro

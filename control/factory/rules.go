@@ -23,7 +23,7 @@ func rules(d *config.Destination, s *config.Sink) (out transform.Rules) {
 			IfExists: c.IfExists, NoInherit: isFalse(c.Inherit), ClearKey: c.ClearKey, TruncateUTF16: c.TruncateUTF16}
 		rule.Rename = c.Rename
 		rule.Compute = c.Compute
-		rule.Compatible = rule.Reshapes() && s.Compatibility != config.CompatibleNone
+		rule.Compatible = rule.Reshapes() && s.Imitates()
 		if len(c.Mask) > 0 {
 			rule.MaskLength = *c.MaskLength
 		}
@@ -69,6 +69,7 @@ func SinkLines(cfg *config.Config, d *config.Destination, s *config.Sink) func(k
 
 // NewPreviewer returns an encoder of the sink's messages that needs no broker.
 // partitions returns a topic's partition count, or 0 if it is unknown.
+// If partitions is nil, all partition counts are unknown.
 func NewPreviewer(cfg *config.Config, d *config.Destination, s *config.Sink, rule bridge.KeyRule, partitions func(topic string) int32) (*encode.Previewer, error) {
 	o, err := BridgeOptions(d, s, nil, offlineSink{partitions: partitions}, 0, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -124,6 +125,9 @@ type offlineSink struct {
 }
 
 func (s offlineSink) Partitions(_ context.Context, topic string) (int32, error) {
+	if s.partitions == nil {
+		return 0, nil
+	}
 	return s.partitions(topic), nil
 }
 

@@ -11,7 +11,7 @@ import (
 // NeedsWholeRows reports whether a sink's consumers take each message for the whole row.
 func NeedsWholeRows(s *config.Sink) bool {
 	replacesRows := s.Mirror || FlatLayout(s) != nil
-	return replacesRows && !s.AllowPartialRows && s.Compatibility == config.CompatibleNone
+	return replacesRows && !s.AllowPartialRows && !s.Imitates()
 }
 
 // CheckRowImage returns the stop of a sink that [NeedsWholeRows], for the results of
@@ -26,7 +26,7 @@ func CheckRowImage(image, fix string) error {
 
 // Safeguards returns those that a sink needs, and that its settings do not waive.
 func Safeguards(s *config.Sink) (all codec.Safeguards) {
-	if s.Compatibility != config.CompatibleNone {
+	if s.Imitates() {
 		return 0
 	}
 	all = codec.NoWorkTables
@@ -34,7 +34,7 @@ func Safeguards(s *config.Sink) (all codec.Safeguards) {
 	if NeedsWholeRows(s) && !repairsRows {
 		all |= codec.WholeRows
 	}
-	if s.Codec != "debezium" && s.Codec != "avro" {
+	if !s.FollowsDebezium() {
 		return all
 	}
 	if s.Debezium.BigintUnsigned == "" {

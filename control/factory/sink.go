@@ -200,8 +200,6 @@ func textSchema(s *config.Sink) sink.SchemaType {
 	return map[string]sink.SchemaType{"json": sink.JSONSchema, "string": sink.StringSchema, "key_value": sink.JSONSchema}[s.Pulsar.Schema]
 }
 
-func keyValue(s *config.Sink) bool { return s.Pulsar != nil && s.Pulsar.Schema == "key_value" }
-
 // TopicTemplates returns the data, DDL and dead-letter topics of a sink, with
 // {destination} expanded.
 func TopicTemplates(s *config.Sink, destination string) []string {
@@ -214,20 +212,20 @@ func TopicTemplates(s *config.Sink, destination string) []string {
 	return topics
 }
 
-// Kind returns the name of the kind of sink, and its rules for topic names.
-func Kind(s *config.Sink) (string, encode.Names) {
+// namingRules returns the rules for the names of a sink's topics.
+func namingRules(s *config.Sink) encode.Names {
 	switch {
 	case s.Kafka != nil:
-		return s.Kind(), encode.KafkaNames
+		return encode.KafkaNames
 	case s.Pulsar != nil:
-		return s.Kind(), encode.PulsarNames
+		return encode.PulsarNames
 	}
-	return s.Kind(), encode.AnyNames
+	return encode.AnyNames
 }
 
 // delivery returns the kind and delivery mode. The text is stored in cursors.
 func delivery(s *config.Sink) string {
-	name, _ := Kind(s)
+	name := s.Kind()
 	if s.Kafka != nil {
 		name += " " + s.Kafka.Delivery
 	}

@@ -37,16 +37,15 @@ func OpenState(cfg *config.Config, log *slog.Logger) (meta.Backend, error) {
 // registers the process in the cluster if there is one.
 func JoinState(cfg *config.Config, log *slog.Logger) (meta.Backend, error) {
 	if cfg.Meta.MySQL != nil {
-		return openMySQL(cfg, log, destinationNames(cfg))
+		return openMySQL(cfg, log, cfg.DestinationNames())
 	}
 	if cfg.Meta.ZooKeeper == nil {
 		return OpenState(cfg, log)
 	}
 	return openZooKeeper(cfg, log, func(o *zookeeper.Options) {
+		o.Destinations = cfg.DestinationNames()
 		sources := map[string]string{}
-		for i := range cfg.Destinations {
-			d := &cfg.Destinations[i]
-			o.Destinations = append(o.Destinations, d.Name)
+		for _, d := range cfg.Destinations {
 			sources[d.Name] = d.Source.Address[0]
 		}
 		if k := cfg.Canal; k != nil && k.ZooKeeperRoot != "off" {

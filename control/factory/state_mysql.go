@@ -28,18 +28,11 @@ func openMySQL(cfg *config.Config, log *slog.Logger, destinations []string) (met
 	}), nil
 }
 
-func destinationNames(cfg *config.Config) (names []string) {
-	for i := range cfg.Destinations {
-		names = append(names, cfg.Destinations[i].Name)
-	}
-	return names
-}
-
 // CheckStateDatabase checks the privileges and state of a MySQL store, and
 // returns its unsafe durability settings. Other stores pass.
 func CheckStateDatabase(ctx context.Context, cfg *config.Config, store meta.Backend) (unsafe []string, err error) {
 	if s, ok := store.(*mysql.Store); ok {
-		return s.Check(ctx, destinationNames(cfg))
+		return s.Check(ctx, cfg.DestinationNames())
 	}
 	return nil, nil
 }

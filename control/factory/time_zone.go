@@ -24,8 +24,8 @@ import (
 // neither its file nor its messages say so.
 func ShiftsSilently(s *config.Sink) bool {
 	forPostgres := s.Codec == "flat" && s.Flat.Postgres
-	showsZone := s.Codec == "debezium" || s.Codec == "avro" || forPostgres
-	return s.OmitsTimeZone() && !showsZone && s.Compatibility == config.CompatibleNone
+	showsZone := s.FollowsDebezium() || forPostgres
+	return s.OmitsTimeZone() && !showsZone && !s.Imitates()
 }
 
 // ZoneValue returns the time_zone that gives what SELECT shows. It returns "" if the

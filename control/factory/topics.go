@@ -37,7 +37,7 @@ func listTopics(ctx context.Context, cfg *config.Config, d *config.Destination, 
 	if err != nil {
 		return nil, err
 	}
-	previewer, err := NewPreviewer(cfg, d, s, bridge.AutoKeys, func(string) int32 { return 0 })
+	previewer, err := NewPreviewer(cfg, d, s, bridge.AutoKeys, nil)
 	if err != nil {
 		return nil, err
 	}

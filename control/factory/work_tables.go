@@ -17,7 +17,7 @@ import (
 
 // PublishedTables returns the patterns for those of a destination's tables whose rows a sink publishes.
 func PublishedTables(d *config.Destination, s *config.Sink) []string {
-	if s.Mirror || s.Compatibility != config.CompatibleNone {
+	if s.Mirror || s.Imitates() {
 		return s.Tables
 	}
 	return tablefilter.ExcludeCopies(s.Tables, d.Tables)
@@ -25,7 +25,7 @@ func PublishedTables(d *config.Destination, s *config.Sink) []string {
 
 // OmittedCopies matches the tables that a sink leaves out only because they are named like work tables.
 func OmittedCopies(d *config.Destination, s *config.Sink) func(tablename.Ref) bool {
-	omits := s.Mirror || s.Compatibility == config.CompatibleNone
+	omits := s.Mirror || !s.Imitates()
 	copies := tablefilter.NewCopies(s.Tables, d.Tables)
 	return func(t tablename.Ref) bool {
 		return omits && copies.Has(t)

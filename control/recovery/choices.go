@@ -383,7 +383,7 @@ func (c *chooser) discardSnapshots() {
 		if unclean(s) {
 			r.Cursor.State = newEpoch(r.Cursor.State, c.p.facts.Now, Reconcile{Enabled: c.p.canReconcile(s)})
 		}
-		w.Cursors = append(w.Cursors, Change{s.ID, r})
+		w.addCursor(s.ID, r)
 	}
 	w.ResetSnapshots = true
 	c.add(Choice{Write: w, Exclusive: true}, Discard, "discard the snapshot state; request unfinished snapshots again afterwards",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // The values of Write.Action that are not the name of a choice.
@@ -37,8 +38,8 @@ func (w *Write) Breaks() (breaks []drift.Input) {
 	for _, c := range changes {
 		sink, isSink := strings.CutPrefix(c.ID.Client, state.SinkPrefix)
 		var broken drift.Input = drift.Broken{Sink: sink, Reason: reason}
-		if isSink && c.Record != nil && !slices.Contains(breaks, broken) {
-			breaks = append(breaks, broken)
+		if isSink && c.Record != nil {
+			breaks = lists.AppendNew(breaks, broken)
 		}
 	}
 	return breaks

@@ -53,7 +53,7 @@ func (p *planner) move(w *Write, s *subscription, to event.Position, reconcile R
 		r.Cursor.State = newEpoch(s.Rewind.Cursor.State, p.facts.Now, reconcile)
 		w.DropRewinds = append(w.DropRewinds, s.ID)
 	}
-	w.Cursors = append(w.Cursors, Change{s.ID, r})
+	w.addCursor(s.ID, r)
 }
 
 func (r Reconcile) possibleAt(at event.Position) error {
@@ -179,7 +179,7 @@ func (e Editor) Skip(t event.TxnID, extent Extent) Write {
 			}
 			// The skip applies to all from its first save, so prepare these before.
 			if read || unclean(s) {
-				w.Cursors = append(w.Cursors, Change{s.ID, r.Clone()})
+				w.addCursor(s.ID, r.Clone())
 			}
 		}
 		r.Skips = skips

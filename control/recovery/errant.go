@@ -99,7 +99,7 @@ func (c *chooser) continueWithout() (offered bool) {
 		}
 		p.forgiveUnread(at, lacking)
 		at.Fingerprint.Errant.Omitted = at.Fingerprint.Errant.Omitted.Subtract(lacking)
-		w.Cursors = append(w.Cursors, Change{s.ID, r})
+		w.addCursor(s.ID, r)
 	}
 	if len(w.Cursors) == 0 || c.failure.Code != errcode.SourcePositionLost {
 		return false

@@ -140,7 +140,7 @@ func (m *PositionImport) Write(lacksChunks func(ordinal int64) bool) (w Write, _
 		}
 		r := m.template
 		r.Cursor, r.Filter = event.Cursor{Position: c.at, Ordinal: c.ordinal}, c.filter
-		w.Cursors = append(w.Cursors, Change{c.id, &r})
+		w.addCursor(c.id, &r)
 	}
 	return w, nil
 }

@@ -18,7 +18,7 @@ func (c *chooser) continueAtMatch() {
 		if s.Err != nil || !s.HasPosition() || !byFile(s) {
 			continue
 		}
-		w.Cursors = append(w.Cursors, Change{s.ID, s.Record.Clone()})
+		w.addCursor(s.ID, s.Record.Clone())
 		if s.Rewind != nil {
 			w.Rewinds = append(w.Rewinds, Change{s.ID, s.Rewind.Clone()})
 		}

@@ -193,7 +193,7 @@ func (p *planner) passPurge(subs []*subscription, why error) Step {
 	w := Write{Action: Bookkeeping, Server: p.facts.End.ServerUUID}
 	for _, s := range subs {
 		if p.missedNothing(s, why) {
-			w.Cursors = append(w.Cursors, Change{s.ID, p.afterAcknowledged(s, true)})
+			w.addCursor(s.ID, p.afterAcknowledged(s, true))
 		}
 	}
 	return w.orNil()

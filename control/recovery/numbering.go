@@ -130,7 +130,7 @@ func (p *planner) recordNumbering() Step {
 		if s.Attached && s.Err == nil && s.Record.Numbering.Capture == "" {
 			r := s.Record.Clone()
 			r.Numbering.Capture = p.settings.Capture
-			w.Cursors = append(w.Cursors, Change{s.ID, r})
+			w.addCursor(s.ID, r)
 		}
 	}
 	return w.orNil()

@@ -95,7 +95,7 @@ func (p *planner) spreadSkips() Step {
 		if s.Attached && len(s.Record.Skips) < len(p.Skips) {
 			r := s.Record.Clone()
 			r.Skips = p.Skips
-			w.Cursors = append(w.Cursors, Change{s.ID, r})
+			w.addCursor(s.ID, r)
 		}
 	}
 	return w.orNil()
@@ -132,7 +132,7 @@ func (p *planner) create(subs []*subscription) Step {
 		if s.Record != nil { // it was forgotten, and keeps its sequences rising
 			r.Cursor.State = raised(s, r.Cursor.Ordinal)
 		}
-		w.Cursors = append(w.Cursors, Change{s.ID, r})
+		w.addCursor(s.ID, r)
 	}
 	return w
 }

@@ -149,7 +149,7 @@ func sameOutput(s *subscription, sink *config.Sink, destination string) bool {
 	if recipe == nil { // it has a start position, but has never reached its broker
 		return s.Role != state.Client && s.Name() == sink.Name
 	}
-	kind, _ := factory.Kind(sink)
+	kind := sink.Kind()
 	topic := strings.ReplaceAll(recipe.Topic, "{destination}", recipe.Destination)
 	sameTopics := sink.File != nil || topic == factory.TopicTemplates(sink, destination)[0]
 	return strings.HasPrefix(recipe.Delivery, kind) && sameTopics
@@ -203,7 +203,7 @@ func (c *chooser) takeOver() {
 		s := *heir.From
 		s.ID = heir.ID
 		record, repeats := c.inherit(&s)
-		w.Cursors = append(w.Cursors, Change{s.ID, record})
+		w.addCursor(s.ID, record)
 		if found.Unfinished[heir.From.ID.Client] {
 			w.Snapshot = snapshot.ReasonStart
 			w.Recipients = append(w.Recipients, s.ID.Client)

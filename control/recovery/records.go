@@ -38,7 +38,7 @@ func (p *planner) detached(s *subscription) *meta.Record {
 func (p *planner) detach(subs []*subscription) Write {
 	w := Write{Action: Bookkeeping}
 	for _, s := range subs {
-		w.Cursors = append(w.Cursors, Change{s.ID, p.detached(s)})
+		w.addCursor(s.ID, p.detached(s))
 	}
 	return w
 }

@@ -23,11 +23,9 @@ func (p *planner) unfinished(s *subscription) bool {
 	if !unclean(s) || s.Recipe == nil {
 		return false
 	}
-	for i := range p.settings.Sinks {
-		if sink := &p.settings.Sinks[i]; sink.Name == s.Name() {
-			previous, err := factory.PreviousSink(sink, s.Recipe)
-			return err == nil && factory.ExactlyOnce(previous)
-		}
+	if sink := p.settings.FindSink(s.Name()); sink != nil {
+		previous, err := factory.PreviousSink(sink, s.Recipe)
+		return err == nil && factory.ExactlyOnce(previous)
 	}
 	return false
 }

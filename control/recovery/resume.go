@@ -48,7 +48,7 @@ func (p *planner) resume(r resumption) Write {
 	for _, s := range r.subs {
 		if omits {
 			if record := p.afterAcknowledged(s, purged); record != nil {
-				w.Cursors = append(w.Cursors, Change{s.ID, record})
+				w.addCursor(s.ID, record)
 				continue
 			}
 		}

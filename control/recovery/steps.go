@@ -66,6 +66,10 @@ type Write struct {
 	DiscardParentKeys bool
 }
 
+func (w *Write) addCursor(id meta.Identity, r *meta.Record) {
+	w.Cursors = append(w.Cursors, Change{id, r})
+}
+
 // Drift says that a write makes sinks miss changes. The zero value means that it does not.
 type Drift struct {
 	Cause   event.DriftCause

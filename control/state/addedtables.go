@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
@@ -65,7 +66,7 @@ func (d *Destination) withoutRequested(ctx context.Context, reason string, table
 	due := slices.Clone(tables)
 	for _, r := range requests {
 		if maps.Equal(r.Where, d.Config.Snapshot.Where) {
-			due = slices.DeleteFunc(due, func(table string) bool { return slices.Contains(r.Tables, table) })
+			due = lists.Delete(due, r.Tables...)
 		}
 	}
 	return due, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // RequestInitialSnapshot implements start: snapshot, and the first start of a mirror,
@@ -19,7 +20,7 @@ func (d *Destination) RequestInitialSnapshot(ctx context.Context) error {
 	if !everyone && !slices.ContainsFunc(d.Config.Sinks, func(s config.Sink) bool { return d.Config.StartsWithSnapshot(&s) }) {
 		return nil
 	}
-	cursors, err := ListCursors(ctx, d.Store, d.Config.Name)
+	cursors, err := d.ListCursors(ctx)
 	if err != nil {
 		return err
 	}
@@ -153,5 +154,5 @@ func covers(a, b []string) bool {
 	if len(a) == 0 || len(b) == 0 {
 		return len(a) == 0
 	}
-	return !slices.ContainsFunc(b, func(c string) bool { return !slices.Contains(a, c) })
+	return lists.ContainsAll(a, b)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -69,6 +70,11 @@ func ListCursors(ctx context.Context, store meta.Store, destination string) (Cur
 	return all, nil
 }
 
+// ListCursors is [ListCursors] for this destination.
+func (d *Destination) ListCursors(ctx context.Context) (Cursors, error) {
+	return ListCursors(ctx, d.Store, d.Config.Name)
+}
+
 func (all Cursors) markAttached() {
 	newest := map[string]int64{}
 	for _, c := range all {
@@ -104,10 +110,7 @@ func (all Cursors) ordinals(include func(*Cursor) bool) map[string]int64 {
 
 // Find returns the cursor of id, or nil.
 func (all Cursors) Find(id meta.Identity) *Cursor {
-	if i := slices.IndexFunc(all, func(c Cursor) bool { return c.ID == id }); i >= 0 {
-		return &all[i]
-	}
-	return nil
+	return lists.Find(all, func(c Cursor) bool { return c.ID == id })
 }
 
 // Err joins the errors of the corrupt cursors.

@@ -204,7 +204,7 @@ func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Conf
 	if err := d.History.Load(ctx); err != nil {
 		return err
 	}
-	previewer, err := factory.NewPreviewer(cfg, d.Config, s, bridge.AutoKeys, func(string) int32 { return 0 })
+	previewer, err := factory.NewPreviewer(cfg, d.Config, s, bridge.AutoKeys, nil)
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (d *Destination) earlierProtections(ctx context.Context) ([]string, error) 
 		return nil, err
 	}
 	ids := transform.ProtectionIDs(forClients, nil)
-	cursors, err := ListCursors(ctx, d.Store, d.Config.Name)
+	cursors, err := d.ListCursors(ctx)
 	for _, c := range cursors {
 		if c.Record == nil {
 			continue

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -66,9 +67,7 @@ func visitDeployment(ctx context.Context, store meta.Backend, deployment string,
 	visited := map[string]bool{}
 	for _, id := range ids {
 		n := &Neighbor{Deployment: deployment, store: store}
-		if i := slices.IndexFunc(configured, func(d config.Destination) bool { return d.Name == id.Destination }); i >= 0 {
-			n.configured = &configured[i]
-		}
+		n.configured = lists.Find(configured, func(d config.Destination) bool { return d.Name == id.Destination })
 		if visited[id.Destination] || n.isConfigured(id) {
 			continue
 		}

@@ -117,7 +117,7 @@ func (d *Destination) SnapshotRecipients(ctx context.Context, r *snapshot.Reques
 	}
 	subscriptions := slices.Clone(r.Recipients())
 	if len(subscriptions) == 0 {
-		cursors, err := ListCursors(ctx, d.Store, d.Config.Name)
+		cursors, err := d.ListCursors(ctx)
 		if err != nil {
 			return nil, err
 		}

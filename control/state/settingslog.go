@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -96,8 +97,8 @@ func (l *SettingsLog) Save(ctx context.Context, store meta.Documents, destinatio
 // Remember adds digests to the known ones.
 func (l *SettingsLog) Remember(digests ...string) {
 	for _, digest := range digests {
-		if digest != "" && !slices.Contains(l.Known, digest) {
-			l.Known = append(l.Known, digest)
+		if digest != "" {
+			l.Known = lists.AppendNew(l.Known, digest)
 		}
 	}
 	l.Known = l.Known[max(0, len(l.Known)-maxKnownSettings):]

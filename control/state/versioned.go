@@ -120,7 +120,7 @@ func (d *Destination) CheckVersioned(ctx context.Context, declaredPeriods func(c
 	if !d.changesLive() {
 		return nil
 	}
-	cursors, err := ListCursors(ctx, d.Store, d.Config.Name)
+	cursors, err := d.ListCursors(ctx)
 	if err != nil || !cursors.onMariaDB() || cursors.versioned(d.Config) != config.VersionedLive || !slices.ContainsFunc(cursors, mayHavePublished) {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 	"github.com/binlogmq/binlogmq/meta/internal/placement"
 )
@@ -68,9 +69,7 @@ func (s *Store) Owner(destination string) string {
 func (b *balance) offer(destination string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !slices.Contains(b.offered, destination) {
-		b.offered = append(b.offered, destination)
-	}
+	b.offered = lists.AppendNew(b.offered, destination)
 	delete(b.declined, destination)
 	wake.Up(b.wake)
 }

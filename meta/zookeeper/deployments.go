@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"path"
-	"slices"
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -19,7 +19,7 @@ func (s *Store) OtherDeployments(ctx context.Context) (names []string, err error
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range slices.DeleteFunc(siblings, func(name string) bool { return name == own }) {
+	for _, name := range lists.Delete(siblings, own) {
 		destinations, err := s.openChildren(ctx, parent+name+"/destinations")
 		if err != nil {
 			return nil, err

@@ -4,6 +4,8 @@ import (
 	"net"
 	"slices"
 	"sync"
+
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // unauthenticated tracks unauthenticated connections. Their number is capped so that
@@ -43,5 +45,5 @@ func (s *unauthenticated) push(n net.Conn) net.Conn {
 func (s *unauthenticated) welcome(n net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all = slices.DeleteFunc(s.all, func(c net.Conn) bool { return c == n })
+	s.all = lists.Delete(s.all, n)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // Decision is a table's state, and what is due for it.
@@ -151,7 +152,7 @@ func (t *Table) blocked(since time.Time) Decision {
 // hasActiveProducer reports whether a producer of the adoptable keys has written to any of the
 // sink's topics since the sink first started.
 func (t *Table) hasActiveProducer() bool {
-	return slices.ContainsFunc(t.Others.Producers, func(name string) bool { return slices.Contains(t.All.ActiveProducers, name) })
+	return lists.Overlap(t.Others.Producers, t.All.ActiveProducers)
 }
 
 // work applies the first rule that matches.

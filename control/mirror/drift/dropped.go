@@ -5,6 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // unloggedDrop is the stored detail of a drop that the stream has not shown.
@@ -45,7 +46,7 @@ func (t *Table) explainDrop(s Settings) string {
 // noteNewRules marks the tables whose messages may show values that a new column rule hides. It includes
 // those that still exist, because they may be dropped before their repair.
 func (in Configured) noteNewRules(c *change, before []Rule) {
-	added := slices.DeleteFunc(slices.Clone(in.ColumnRules), func(r Rule) bool { return slices.Contains(before, r) })
+	added := lists.Without(in.ColumnRules, before...)
 	for table := range c.entries {
 		covers := func(r Rule) bool { return table.IsShared() || in.MayApply(r, table) }
 		if table.Sink == in.Sink && slices.ContainsFunc(added, covers) {

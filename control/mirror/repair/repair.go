@@ -214,10 +214,8 @@ func (r *Repairer) newJob(cfg *config.Config, d *config.Destination, s *config.S
 // currentLoad returns the sink's load under the latest settings, which may be newer than the job.
 func (j *job) currentLoad() float64 {
 	_, d := j.Host.Settings()
-	for i := range d.Sinks {
-		if s := &d.Sinks[i]; s.Name == j.sink.Name && s.AutoRepair != nil {
-			return s.AutoRepair.LoadShare()
-		}
+	if s := d.FindSink(j.sink.Name); s != nil && s.AutoRepair != nil {
+		return s.AutoRepair.LoadShare()
 	}
 	return j.limits.LoadShare()
 }

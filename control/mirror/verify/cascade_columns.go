@@ -41,7 +41,7 @@ func CheckIndexable(s *config.Sink, layout *encode.Layout, columns []string) err
 // mayRound reports whether a sink's messages can show two values of a column alike.
 func mayRound(s *config.Sink, c *event.Column) bool {
 	const millisecondDigits = 3
-	connect := s.Codec == "debezium" || s.Codec == "avro"
+	connect := s.FollowsDebezium()
 	var formats timeformat.Set
 	if timeformat.IsTemporal(c) { // this parses them, which most foreign keys do not need
 		formats = factory.TimeFormats(s)

@@ -34,7 +34,7 @@ func newComparison(s *selection, topic *topic) *comparison {
 	c := &comparison{env: s.env, selection: s, topic: topic, topicReader: newTopicReader(s, topic)}
 	for i, t := range topic.tables {
 		t.tally, t.comparison, t.keyColumns, t.columns = newTally(), c, nil, new(columnSet)
-		known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), topic.name)
+		known := c.env.driftOf(t, topic.name)
 		t.others = known.Others
 		t.wasEqual = !known.Equal.IsZero() && !known.IsReconfiguredSince(known.Equal)
 		for _, col := range t.layout.Value.Columns {

@@ -48,7 +48,7 @@ func (c *comparison) publishedFewRows() bool {
 	}
 	var published, rows int64
 	for _, t := range c.topic.tables {
-		known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), c.topic.name)
+		known := c.env.driftOf(t, c.topic.name)
 		if t.result.Err != nil || known.HasNewsAfter(c.scanned) || slices.ContainsFunc(t.buckets, needsComparison) {
 			return false
 		}

@@ -17,7 +17,7 @@ import (
 func (c *comparison) findEarlierDates() {
 	for _, t := range c.topic.tables {
 		since := c.env.lastChangeOfDates(t)
-		known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), c.topic.name)
+		known := c.env.driftOf(t, c.topic.name)
 		if since.After(known.Equal) { // a later proof shows that no old key is left
 			t.datesSince = since
 		}

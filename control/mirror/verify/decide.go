@@ -87,10 +87,10 @@ func (c decider) addDecisions(t *table) {
 
 // knownOf returns what the drift log knows about a table by now.
 func (c decider) knownOf(t *table) *drift.Table {
-	known := c.env.opts.Drift.Of(c.env.sinkTable(t.name), c.topic.name)
+	known := c.env.driftOf(t, c.topic.name)
 	for _, other := range c.topic.tables {
 		if c.topic.anonymous && other != t { // a key without a row may belong to any of them
-			known.Records = append(known.Records, c.env.opts.Drift.Of(c.env.sinkTable(other.name), c.topic.name).Records...)
+			known.Records = append(known.Records, c.env.driftOf(other, c.topic.name).Records...)
 		}
 	}
 	return known

@@ -103,4 +103,9 @@ func (s *services) sinkTable(name tablename.Ref) drift.SinkTable {
 	return drift.TableOf(s.sink.Name, name.Name)
 }
 
+// driftOf returns what the drift log knows of a table in a topic, which may be "".
+func (s *services) driftOf(t *table, topic string) *drift.Table {
+	return s.opts.Drift.Of(s.sinkTable(t.name), topic)
+}
+
 func (s *services) atLeastOnce() bool { return s.sink.Kafka != nil && !factory.ExactlyOnce(s.sink) }

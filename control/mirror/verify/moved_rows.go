@@ -161,7 +161,7 @@ func (d *deletedKeys) fitIndexOf(t *table) bool {
 
 func (m *mergedTables) publishFrom(ctx context.Context, t *table, deleted []*deletedKeys, search *MovedRows) error {
 	s := m.env
-	heldBack := s.opts.Drift.Of(s.sinkTable(t.name), "").WasExcluded
+	heldBack := s.driftOf(t, "").WasExcluded
 	if search.Searched[t.name] || heldBack || t.result.Dropped || t.result.Refused() {
 		return nil
 	}

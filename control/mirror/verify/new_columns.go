@@ -39,7 +39,7 @@ func (s *selection) publishNewColumns(ctx context.Context, send Send, report fun
 // mustPublishEveryRow reports whether a mirror's messages all lack a value, and whether the
 // policy would publish every row that the snapshot settings select, with or without a message.
 func (s *services) mustPublishEveryRow(t *table) bool {
-	known := s.opts.Drift.Of(s.sinkTable(t.name), t.result.Topic)
+	known := s.driftOf(t, t.result.Topic)
 	mayShareKeys := known.Obstacle == policy.PeerRows || known.Others.Keys > 0 || len(known.All.ActiveProducers) > 0
 	if mayShareKeys || !s.sink.Mirror || !t.fill.table || !t.gainedValue(known) {
 		return false

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // offerNewest keeps the pair with the newest message, and frees the raw messages of the others.
@@ -168,10 +169,7 @@ func (e *evidence) compareSchemas(theirs, ours *connectField) {
 }
 
 func (f *connectField) field(name string) *connectField {
-	if i := slices.IndexFunc(f.Fields, func(f connectField) bool { return f.Field == name }); i >= 0 {
-		return &f.Fields[i]
-	}
-	return nil
+	return lists.Find(f.Fields, func(f connectField) bool { return f.Field == name })
 }
 
 // String omits the values of an ENUM, in which Debezium escapes commas.
@@ -185,5 +183,5 @@ func (f *connectField) String() string {
 			words = append(words, name+"="+f.Parameters[name])
 		}
 	}
-	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
+	return strings.Join(lists.Delete(words, ""), " ")
 }

@@ -63,7 +63,7 @@ func (b *bucket) movesRows() bool { return b.MayHaveMoved || b.Replaced }
 // publishedAll reports whether every row of a table's plan has reached the topic.
 func (s *selection) publishedAll(t *table, since time.Time) bool {
 	omitted := t.countKeys(func(b *bucket) bool { return b.applied() && !b.Remove && b.repairs.Rows < b.keys })
-	oversized := s.env.opts.Drift.Of(s.env.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
+	oversized := s.env.driftOf(t, t.result.Topic).HasSince(event.DriftOversized, since)
 	return omitted == 0 && (!oversized || s.env.sink.Oversize == "dead_letter") // that policy has sent a stub
 }
 

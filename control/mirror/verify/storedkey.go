@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 const (
@@ -95,7 +96,7 @@ func (c *topicReader) mayProtect(t *table, m *entry, key *message.Key) bool {
 // rulesHide reports whether any column rule hides a column of that name.
 func (s *shaper) rulesHide(column string) bool {
 	named := func(names ...string) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, column) })
+		return lists.ContainsFold(names, column)
 	}
 	return slices.ContainsFunc(s.destination.Columns, func(r config.ColumnSelection) bool { return named(r.Exclude...) }) ||
 		slices.ContainsFunc(s.sink.Columns, func(r config.ColumnRule) bool { return named(slices.Concat(r.Exclude, r.Mask, r.Hash)...) })

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
@@ -118,7 +119,7 @@ func (t *table) identifiesNoRow(key string) bool {
 // keyIsUnique reports whether the message key includes the primary key. If not,
 // another row can have, or take over, a row's message key.
 func (t *table) keyIsUnique() bool {
-	return !slices.ContainsFunc(t.definition.WithUniqueKey().Key, func(i int) bool { return !slices.Contains(t.layout.Key, i) })
+	return lists.ContainsAll(t.layout.Key, t.definition.WithUniqueKey().Key)
 }
 
 // hidesPrimaryKey reports whether messages may lack the true value of a primary key column.
@@ -149,8 +150,8 @@ func newTableIndex(tables []*table) *tableIndex {
 	x := &tableIndex{caseless: tables[0].name.Caseless, byName: map[tablename.Name]*table{}, byOrigin: map[string]*table{}}
 	for _, t := range tables {
 		x.byName[t.name.Fold(x.caseless)], x.byOrigin[t.layout.KeyValue] = t, t
-		if field := t.layout.KeyField; field != "" && !slices.Contains(x.keyFields, field) {
-			x.keyFields = append(x.keyFields, field)
+		if field := t.layout.KeyField; field != "" {
+			x.keyFields = lists.AppendNew(x.keyFields, field)
 		}
 	}
 	return x

@@ -39,7 +39,7 @@ func (c *Child) MayCollide() bool {
 // whyUnreachable returns a value of drift.Record.Unreachable, or "". The partitions have been read.
 func (c *topicReader) whyUnreachable(ctx context.Context, t *table, partitions []*partition) (string, error) {
 	s := c.env
-	known := s.opts.Drift.Of(s.sinkTable(t.name), c.topic.name)
+	known := s.driftOf(t, c.topic.name)
 	switch {
 	case known.OldestRemoval() == nil || known.Unreachable() != "":
 		return known.Unreachable(), nil

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // Stop is a failure with its choices.
@@ -23,10 +24,7 @@ type Stop struct {
 
 // Choice returns the choice with that name, or nil.
 func (s *Stop) Choice(name string) *recovery.Choice {
-	if i := slices.IndexFunc(s.Choices, func(c recovery.Choice) bool { return c.Name == name }); i >= 0 {
-		return &s.Choices[i]
-	}
-	return nil
+	return lists.Find(s.Choices, func(c recovery.Choice) bool { return c.Name == name })
 }
 
 // Recover lists the stops, and applies request.Choice unless that is empty. It serves a running
@@ -118,9 +116,7 @@ func Select(stops []Stop, request admin.RecoverRequest) ([]Stop, error) {
 			selected = append(selected, s)
 		}
 		for _, c := range s.Choices {
-			if !slices.Contains(offered, c.Name) {
-				offered = append(offered, c.Name)
-			}
+			offered = lists.AppendNew(offered, c.Name)
 		}
 	}
 	switch {

@@ -76,7 +76,7 @@ func (x *Executor) forgetSkips(ctx context.Context, changes []recovery.Change) e
 	for _, c := range changes {
 		c.Record.Skips = nil
 	}
-	cursors, err := state.ListCursors(ctx, x.Store, x.Config.Name)
+	cursors, err := x.ListCursors(ctx)
 	if err != nil {
 		return err
 	}

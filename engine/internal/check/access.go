@@ -57,13 +57,13 @@ func (c *checker) sinkAccess(ctx context.Context, d *config.Destination, s *conf
 	}
 	ctx, cancel := silence.Limit(ctx, accessSilence)
 	defer cancel()
-	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: d.Name, Logger: c.log}
+	env := c.sinkEnv(d.Name)
 	p, err := factory.NewPublisher(c.cfg, d, s, c.server.Client(state.SinkID(d.Name, s.Name)), source, env)
 	if c.failed(err) {
 		return
 	}
 	defer func() { _ = p.Sink.Close(ctx) }() // it has published nothing
-	c.broker(ctx, p.Sink, nil)
+	c.checkBroker(ctx, p.Sink, nil)
 	if s.Codec != "avro" {
 		return
 	}

@@ -12,8 +12,6 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/repair"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
@@ -33,7 +31,7 @@ const (
 
 // cascadePlan predicts how a sink repairs cascades.
 type cascadePlan struct {
-	sink    *config.Sink
+	*sinkCheck
 	graph   *foreignkey.Graph
 	layouts map[tablename.Name]*encode.Layout // of the children that can be compared
 	bytes   int64                             // of their indexes
@@ -42,12 +40,12 @@ type cascadePlan struct {
 }
 
 // cascades estimates the disk of a sink's indexes, and names the foreign keys that they cannot serve.
-func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) {
-	if s.AutoRepair == nil || s.File != nil || len(tables) == 0 {
+func (c *sinkCheck) cascades(ctx context.Context) {
+	if c.sink.AutoRepair == nil || c.sink.File != nil || len(c.tables) == 0 {
 		return
 	}
-	p := &cascadePlan{sink: s, layouts: map[tablename.Name]*encode.Layout{}}
-	if err := p.load(ctx, previewer, source, tables); err != nil {
+	p := &cascadePlan{sinkCheck: c, layouts: map[tablename.Name]*encode.Layout{}}
+	if err := p.read(ctx); err != nil {
 		c.warnOf("cannot estimate the cost of repairing cascades", err)
 		return
 	}
@@ -74,23 +72,23 @@ func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encod
 	}
 }
 
-func (p *cascadePlan) load(ctx context.Context, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) (err error) {
-	if p.graph, err = source.UnloggedCascades(ctx); err != nil {
+func (p *cascadePlan) read(ctx context.Context) (err error) {
+	if p.graph, err = p.source.UnloggedCascades(ctx); err != nil {
 		return err
 	}
 	var children []tablename.Ref
 	published := factory.MatchTables(p.sink.Tables)
-	for _, t := range tables {
+	for _, t := range p.tables {
 		if published(t.Ref) && len(p.graph.ByChild[t.Ref.Folded()]) > 0 {
 			children = append(children, t.Ref)
 		}
 	}
 	var indexed []tablename.Ref
-	err = source.Sample(ctx, children, 0, func(t tablename.Ref, e *event.Event, err error) error {
+	err = p.source.Sample(ctx, children, 0, func(t tablename.Ref, e *event.Event, err error) error {
 		if err != nil {
 			return nil // other checks report unreadable tables and invalid rules
 		}
-		if layout, err := previewer.Layout(ctx, e.Table); err == nil && len(layout.Key) > 0 && len(layout.Skipped) == 0 {
+		if layout, err := p.previewer.Layout(ctx, e.Table); err == nil && len(layout.Key) > 0 && len(layout.Skipped) == 0 {
 			p.layouts[t.Folded()] = &layout
 			indexed = append(indexed, t)
 		}
@@ -99,19 +97,19 @@ func (p *cascadePlan) load(ctx context.Context, previewer *encode.Previewer, sou
 	if err != nil {
 		return err
 	}
-	return p.estimateBytes(ctx, previewer, source, indexed)
+	return p.estimateBytes(ctx, indexed)
 }
 
 // estimateBytes samples the largest tables, and assumes their average message for the others.
-func (p *cascadePlan) estimateBytes(ctx context.Context, previewer *encode.Previewer, source *connector.Connector, tables []tablename.Ref) error {
-	rows := source.EstimateRows(ctx, tables)
+func (p *cascadePlan) estimateBytes(ctx context.Context, tables []tablename.Ref) error {
+	rows := p.source.EstimateRows(ctx, tables)
 	p.unestimated = len(tables) - len(rows)
 	slices.SortStableFunc(tables, func(a, b tablename.Ref) int { return cmp.Compare(rows[b], rows[a]) })
 	sampled := map[tablename.Ref]int{}
 	sum := 0
-	err := source.Sample(ctx, tables[:min(len(tables), indexSampleTables)], indexSampleRows, func(t tablename.Ref, e *event.Event, err error) error {
+	err := p.source.Sample(ctx, tables[:min(len(tables), indexSampleTables)], indexSampleRows, func(t tablename.Ref, e *event.Event, err error) error {
 		if err == nil {
-			sampled[t] = compressedRowBytes(ctx, previewer, e)
+			sampled[t] = compressedRowBytes(ctx, p.previewer, e)
 			sum += sampled[t]
 		}
 		return nil

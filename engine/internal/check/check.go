@@ -21,7 +21,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
-	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -96,7 +95,6 @@ type checker struct {
 	findings   []Finding
 	isLasting  map[int]bool // by index in findings; nil except in a reload
 	topicUsers map[topicUse]string
-	hiddenKeys map[tablename.Ref]bool // of the current sink
 
 	kafkaTopics map[kafkaName]sinkTopic // of the sinks so far; see topicCollisions
 
@@ -156,27 +154,44 @@ func (c *checker) sectionFailed() bool {
 	return slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Section == c.section && f.Severity == SeverityError })
 }
 
+func (c *checker) sinkEnv(destination string) factory.SinkEnv {
+	return factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: destination, Logger: c.log}
+}
+
+// destinationCheck checks one destination.
+type destinationCheck struct {
+	*checker
+	*state.Destination // has no history if the saved state cannot be read
+
+	source *connector.Connector
+	tables []connector.CapturedTable // none if they cannot be listed
+}
+
 func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	c.section = fmt.Sprintf("destination %s: source %s", d.Name, strings.Join(d.Source.Address, ", "))
 	saved := &state.Destination{Config: d, Store: c.store, Log: c.log}
 	saved.Snapshots = snapshot.NewLog(nil)
 	c.step(ctx, "the saved state", func(ctx context.Context) {
 		if loaded, err := state.Open(ctx, d, c.store, nil, c.log); !c.failed(err) {
-			saved = loaded
-			d = loaded.Config // see state.KeepSpelling
+			saved = loaded // with another Config; see state.KeepSpelling
 		}
 	})
-	if saved.History != nil {
-		saved.History.SetRules(factory.FollowedRules(d))
+	(&destinationCheck{checker: c, Destination: saved}).run(ctx)
+}
+
+func (c *destinationCheck) run(ctx context.Context) {
+	d := c.Config
+	if c.History != nil {
+		c.History.SetRules(factory.FollowedRules(d))
 	}
-	saved.Line = factory.DestinationLines(c.cfg, d)
+	c.Line = factory.DestinationLines(c.cfg, d)
 	var misses []factory.CaseMiss
-	saved.OnTable = factory.NewCaseWatch(c.cfg, d, func(m factory.CaseMiss) { misses = append(misses, m) }).Table
-	source, err := factory.NewSource(d, saved.SourceState, c.log)
+	c.OnTable = factory.NewCaseWatch(c.cfg, d, func(m factory.CaseMiss) { misses = append(misses, m) }).Table
+	source, err := factory.NewSource(d, c.SourceState, c.log)
 	if c.failed(err) {
 		return
 	}
-	var tables []connector.CapturedTable
+	c.source = source
 	whole := c.update == nil || c.update.Whole
 	if whole {
 		c.step(ctx, "the source", func(ctx context.Context) { c.add(source.Check(ctx)...) })
@@ -184,17 +199,17 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	// The errors of the next steps ask for a line in the file, so they do not end the search for others.
 	usable := !c.sectionFailed()
 	if whole {
-		c.step(ctx, "the grants", func(ctx context.Context) { c.omittedTables(ctx, d.Name, source) })
+		c.step(ctx, "the grants", c.omittedTables)
 	}
 	if whole && usable && !c.stateUnknown {
-		c.step(ctx, "system-versioned tables", func(ctx context.Context) { c.failed(saved.CheckVersioned(ctx, source.DeclaredPeriods)) })
+		c.step(ctx, "system-versioned tables", func(ctx context.Context) { c.failed(c.CheckVersioned(ctx, source.DeclaredPeriods)) })
 	}
 	if usable && c.update == nil { // a running process has read its backlog
-		c.step(ctx, "the unread binlog", func(ctx context.Context) { c.traceLineage(ctx, d, source) })
+		c.step(ctx, "the unread binlog", c.traceLineage)
 	}
 	c.step(ctx, "the captured tables", func(ctx context.Context) {
 		// After an error, the cause of a failure here is already listed.
-		if tables, err = source.CapturedTables(ctx); err != nil && usable {
+		if c.tables, err = source.CapturedTables(ctx); err != nil && usable {
 			severity := SeverityError
 			if !whole { // sinks can be changed during an outage of the source
 				severity = SeverityWarning
@@ -202,12 +217,12 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 			c.unchecked(severity, "any table or rule", err)
 		}
 	})
-	c.step(ctx, "the column rules", func(ctx context.Context) { c.capturedColumns(ctx, d, source, tables) })
-	if whole && len(tables) > 0 {
-		c.step(ctx, "new rules", func(ctx context.Context) { c.unmatchedRules(ctx, saved, nil, source) })
+	c.step(ctx, "the column rules", c.capturedColumns)
+	if whole && len(c.tables) > 0 {
+		c.step(ctx, "new rules", func(ctx context.Context) { c.unmatchedRules(ctx, nil) })
 	}
 	if len(d.Sinks) == 0 {
-		for _, t := range tables {
+		for _, t := range c.tables {
 			c.addTable(TableRoute{Schema: t.Schema, Name: t.Table, Key: t.PrimaryKey}, primaryKey)
 		}
 	}
@@ -215,20 +230,21 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 		c.step(ctx, "snapshots", func(ctx context.Context) { c.add(source.CheckSnapshots(ctx, filter)...) })
 	}
 	if c.estimateLoad && !c.sectionFailed() {
-		c.step(ctx, "the expected load", func(ctx context.Context) { c.load(ctx, d, source, tables) })
+		c.step(ctx, "the expected load", c.load)
 	}
 	var publishers []*factory.Publisher
 	for i := range d.Sinks {
 		if !whole && !c.update.ChangesSink(d.Sinks[i].Name) {
 			continue
 		}
-		if p := c.sink(ctx, saved, &d.Sinks[i], source, tables); p != nil {
+		sink := &sinkCheck{destinationCheck: *c, sink: &d.Sinks[i]}
+		if p := sink.run(ctx); p != nil {
 			publishers = append(publishers, p)
 		}
 	}
-	c.caseMisses(d, misses)
-	if len(tables) > 0 {
-		c.step(ctx, "copies of protected columns", func(ctx context.Context) { c.exposures(ctx, d, source) })
+	c.caseMisses(misses)
+	if len(c.tables) > 0 {
+		c.step(ctx, "copies of protected columns", c.exposures)
 	}
 	if c.stateUnknown {
 		return
@@ -239,7 +255,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 		// a sink that cannot resume is no reason to refuse a change of the others.
 		sameSource := slices.Equal(c.update.Old.Source.Address, d.Source.Address)
 		first := len(c.findings)
-		c.step(ctx, "the saved state", func(ctx context.Context) { c.savedState(ctx, saved, source, publishers) })
+		c.step(ctx, "the saved state", func(ctx context.Context) { c.savedState(ctx, c.Destination, source, publishers) })
 		for i := range c.findings[first:] {
 			if f := &c.findings[first+i]; sameSource && f.Severity == SeverityError {
 				f.Severity = SeverityWarning
@@ -249,19 +265,19 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	}
 	c.step(ctx, "the saved state", func(ctx context.Context) {
 		c.failed(source.CheckState(ctx))
-		if empty := c.savedState(ctx, saved, source, publishers); empty {
-			c.start(ctx, saved, source)
+		if empty := c.savedState(ctx, c.Destination, source, publishers); empty {
+			c.start(ctx)
 		}
 	})
 }
 
 // omittedTables reports a destination that would publish tables which nobody has asked for.
-func (c *checker) omittedTables(ctx context.Context, name string, source *connector.Connector) {
-	d := c.cfg.FindDestination(name)
+func (c *destinationCheck) omittedTables(ctx context.Context) {
+	d := c.cfg.FindDestination(c.Config.Name)
 	if !factory.PublishesAllByOmission(c.cfg, d) {
 		return
 	}
-	err := source.CheckSelectOnAll(ctx, c.cfg.ImpliedDatabase(d))
+	err := c.source.CheckSelectOnAll(ctx, c.cfg.ImpliedDatabase(d))
 	if errcode.Of(err) == errcode.ConfigTablesRequired {
 		c.failed(err)
 	} else if err != nil && !c.sectionFailed() {

@@ -198,18 +198,28 @@ func count(findings []Finding, s finding.Severity) (n int) {
 	return n
 }
 
+func newSinkCheck(c *checker, d *config.Destination, s *config.Sink) *sinkCheck {
+	return &sinkCheck{checker: c, Destination: &state.Destination{Config: d}, sink: s}
+}
+
 func TestRoutesReportTopicCollisions(t *testing.T) {
 	var tables []connector.CapturedTable
 	for _, n := range [][2]string{{"a.b", "c"}, {"a", "b.c"}, {"a", "d"}, {"x", "y"}} {
 		tables = append(tables, connector.CapturedTable{Schema: n[0], Table: n[1]})
 	}
-	c := &checker{}
+	c := newSinkCheck(&checker{}, &config.Destination{Name: "shop"}, nil)
+	c.tables = tables
+	routes := func(s *config.Sink) []string {
+		c.sink = s
+		c.previewer = previewerFor(t, *s)
+		return c.routes(t.Context(), bridge.UniqueKeys)
+	}
 	s := &config.Sink{Topic: "{destination}.{schema}.{table}", DDLTopic: "{destination}.ddl", Tables: []string{"a*.*"}, Kafka: &config.Kafka{}}
-	if got, want := c.routes(t.Context(), "shop", s, bridge.UniqueKeys, previewerFor(t, *s), tables), []string{"shop.ddl", "shop.a.b.c", "shop.a.d"}; !slices.Equal(got, want) || count(c.findings, SeverityError) != 1 {
+	if got, want := routes(s), []string{"shop.ddl", "shop.a.b.c", "shop.a.d"}; !slices.Equal(got, want) || count(c.findings, SeverityError) != 1 {
 		t.Errorf("topics %q, want %q; findings: %v", got, want, c.findings)
 	}
 	s = &config.Sink{Topic: "{table}", DeadLetter: "{table}.large", Tables: []string{"x.y"}, Kafka: &config.Kafka{}}
-	if got := c.routes(t.Context(), "shop", s, bridge.UniqueKeys, previewerFor(t, *s), tables); !slices.Equal(got, []string{"y", "y.large"}) {
+	if got := routes(s); !slices.Equal(got, []string{"y", "y.large"}) {
 		t.Errorf("topics with dead letters: %q", got)
 	}
 }

@@ -7,10 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/listing"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // topicUses divides a sink's topics by whether compaction suits them.
@@ -22,9 +21,9 @@ type topicUses struct {
 
 // declareTopics tells the sink which topics must keep all messages, so that no check advises
 // compacting them. It uses the tables that routes has listed in the current section.
-func (c *checker) declareTopics(destination string, s *config.Sink, out sink.Sink) topicUses {
-	broker, ok := out.(sink.Broker)
-	if !ok {
+func (c *sinkCheck) declareTopics() topicUses {
+	s := c.sink
+	if c.broker == nil {
 		return topicUses{}
 	}
 	var keyed []string
@@ -34,7 +33,7 @@ func (c *checker) declareTopics(destination string, s *config.Sink, out sink.Sin
 			return
 		}
 		// routes reports invalid templates and names.
-		if topicOf, err := factory.TopicNames(s, template, destination); err == nil {
+		if topicOf, err := factory.TopicNames(s, template, c.Config.Name); err == nil {
 			if topic, err := topicOf(t.Schema, t.Name); err == nil {
 				contents[topic] = what
 			}
@@ -51,8 +50,8 @@ func (c *checker) declareTopics(destination string, s *config.Sink, out sink.Sin
 			keyless[path.Base(t.Topic)] = s.Key == "primary_key" && s.Oversize != "split"
 		} else if s.Oversize == "split" {
 			keep(t.Topic, t, "parts of large messages (oversize: split)")
-		} else if len(keyed) < maxCheckedTopics && !slices.Contains(keyed, t.Topic) {
-			keyed = append(keyed, t.Topic)
+		} else if len(keyed) < maxCheckedTopics {
+			keyed = lists.AppendNew(keyed, t.Topic)
 		}
 	}
 	for i, topic := range slices.Sorted(maps.Keys(contents)) {
@@ -60,29 +59,28 @@ func (c *checker) declareTopics(destination string, s *config.Sink, out sink.Sin
 			delete(contents, topic)
 		}
 		if keyless[path.Base(topic)] { // as the running sink does
-			broker.SetKeyless(topic, topic, true)
+			c.broker.SetKeyless(topic, topic, true)
 		} else {
-			broker.KeepAllMessages(topic)
+			c.broker.KeepAllMessages(topic)
 		}
 	}
 	return topicUses{keyed, contents, keyless}
 }
 
 // compaction reports topics where compaction would reject or discard messages.
-func (c *checker) compaction(ctx context.Context, s *config.Sink, out sink.Sink, uses topicUses) {
-	broker, ok := out.(sink.Broker)
-	if !ok {
+func (c *sinkCheck) compaction(ctx context.Context, uses topicUses) {
+	if c.broker == nil {
 		return
 	}
-	if !factory.DeletesKeys(s) {
-		if compacted := broker.CompactedTopics(ctx, uses.keyed); len(compacted) > 0 {
+	if !factory.DeletesKeys(c.sink) {
+		if compacted := c.broker.CompactedTopics(ctx, uses.keyed); len(compacted) > 0 {
 			c.add(Finding{Severity: SeverityWarning, Location: listNames(compacted),
 				Message: "the sink sends no tombstones, so compaction keeps the last message of every deleted row", Fix: "set tombstones: true"})
 		}
 	}
-	for _, f := range broker.CheckCompaction(ctx, uses.contents) {
+	for _, f := range c.broker.CheckCompaction(ctx, uses.contents) {
 		if uses.keyless[path.Base(strings.TrimPrefix(f.Location, "topic "))] {
-			f = adviseKey(f, s.Mirror && s.Kafka != nil)
+			f = adviseKey(f, c.sink.Mirror && c.sink.Kafka != nil)
 		}
 		c.add(f)
 	}

@@ -5,19 +5,18 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
-	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
-// withoutHeldBack reports the tables that a sink holds back, and returns the others.
-func (c *checker) withoutHeldBack(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector, tables []connector.CapturedTable) (others []connector.CapturedTable) {
-	selection := factory.NewSelection(d.Config, s, d.History)
+// removeHeldBack reports the tables that a sink holds back, and removes them from c.tables.
+func (c *sinkCheck) removeHeldBack(ctx context.Context) {
+	selection := factory.NewSelection(c.Config, c.sink, c.History)
 	var names []tablename.Ref
 	var held []admin.Drift
-	for _, t := range tables {
+	var others []connector.CapturedTable
+	for _, t := range c.tables {
 		names = append(names, t.Ref)
 		hold := selection.Hold(t.Ref, nil)
 		if hold == nil || !selection.Matches(t.Ref) {
@@ -26,29 +25,29 @@ func (c *checker) withoutHeldBack(ctx context.Context, d *state.Destination, s *
 		}
 		held = append(held, admin.Drift{Table: t.String(), Detail: hold.Reason, Fix: hold.Fix, Original: hold.Original})
 	}
+	c.tables = others
 	for _, h := range admin.GroupHeldBack(held) {
 		c.warn(fmt.Sprintf("table %s is held back, because %s", h.Table, h.Detail), h.Fix)
 	}
-	if d.History != nil && !c.stateUnknown {
-		c.failedEach(d.CheckPublishedCopies(ctx, c.cfg, s, func() ([]tablename.Ref, error) { return names, nil }))
-		c.publishedLookalikes(ctx, d, s, source, others)
+	if c.History != nil && !c.stateUnknown {
+		c.failedEach(c.CheckPublishedCopies(ctx, c.cfg, c.sink, func() ([]tablename.Ref, error) { return names, nil }))
+		c.publishedLookalikes(ctx)
 	}
-	return others
 }
 
 // publishedLookalikes names the tables that a sink publishes whole, and that a first start would hold back or filter.
-func (c *checker) publishedLookalikes(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector, tables []connector.CapturedTable) {
-	if !factory.HasRowRules(d.Config) || len(tables) == 0 {
+func (c *sinkCheck) publishedLookalikes(ctx context.Context) {
+	if !factory.HasRowRules(c.Config) || len(c.tables) == 0 {
 		return
 	}
-	history := factory.FirstHistory(d.Config)
-	if err := source.FindCopies(ctx, history); err != nil {
+	history := factory.FirstHistory(c.Config)
+	if err := c.source.FindCopies(ctx, history); err != nil {
 		c.warnOf("failed to search for copies of excluded and filtered tables", err)
 		return
 	}
-	now, first := factory.NewSelection(d.Config, s, d.History), factory.NewSelection(d.Config, s, history)
+	now, first := factory.NewSelection(c.Config, c.sink, c.History), factory.NewSelection(c.Config, c.sink, history)
 	var found []admin.Drift
-	for _, t := range tables {
+	for _, t := range c.tables {
 		hold := first.Hold(t.Ref, nil)
 		if hold == nil && now.NewlyFiltered(t.Ref) == nil {
 			hold = first.NewlyFiltered(t.Ref)

@@ -21,8 +21,8 @@ func withoutFilters(s *config.Sink) *config.Sink {
 }
 
 // explainFilters describes the filters with both skip and where, which look like a conditional skip.
-func (c *checker) explainFilters(s *config.Sink) {
-	for i, f := range s.Filters {
+func (c *sinkCheck) explainFilters() {
+	for i, f := range c.sink.Filters {
 		if len(f.Skip) == 0 || f.Where == "" {
 			continue
 		}
@@ -46,7 +46,8 @@ func (c *checker) unknownFilterColumns(found map[string]bool) {
 }
 
 // commitMark warns if a sink can drop the last row of a transaction, which alone has Maxwell's commit.
-func (c *checker) commitMark(d *config.Destination, s *config.Sink, tables []connector.CapturedTable) {
+func (c *sinkCheck) commitMark() {
+	s := c.sink
 	if s.Codec != "maxwell" || !*s.Maxwell.CommitInfo {
 		return
 	}
@@ -54,7 +55,7 @@ func (c *checker) commitMark(d *config.Destination, s *config.Sink, tables []con
 		c.warn(key+` can drop a transaction's last row, so that none of its messages has "commit": true`,
 			"if consumers wait for commit, "+fix+"; otherwise ignore this, or set maxwell.output_commit_info: false")
 	}
-	if narrowsTables(d, s, tables) {
+	if c.narrowsTables() {
 		warn("the sink's tables", "select the tables in the destination's tables instead, if necessary in a destination of its own")
 	}
 	if slices.ContainsFunc(s.Filters, func(f config.FilterRule) bool { return f.Where != "" || !slices.Equal(f.Skip, []string{"snapshot"}) }) {
@@ -66,12 +67,12 @@ func (c *checker) commitMark(d *config.Destination, s *config.Sink, tables []con
 }
 
 // narrowsTables reports whether a sink leaves out a captured table, or may leave out a future one.
-func narrowsTables(d *config.Destination, s *config.Sink, tables []connector.CapturedTable) bool {
-	takes := factory.MatchTables(s.Tables)
-	written := tablefilter.AsWritten(s.Tables)
-	differs := len(written) > 0 && !slices.Equal(written, d.Tables)
-	grows := len(d.Tables) == 0 || strings.ContainsAny(strings.Join(d.Tables, ""), "*?!")
-	omits := slices.ContainsFunc(tables, func(t connector.CapturedTable) bool { return !takes(t.Ref) })
+func (c *sinkCheck) narrowsTables() bool {
+	takes := factory.MatchTables(c.sink.Tables)
+	written := tablefilter.AsWritten(c.sink.Tables)
+	differs := len(written) > 0 && !slices.Equal(written, c.Config.Tables)
+	grows := len(c.Config.Tables) == 0 || strings.ContainsAny(strings.Join(c.Config.Tables, ""), "*?!")
+	omits := slices.ContainsFunc(c.tables, func(t connector.CapturedTable) bool { return !takes(t.Ref) })
 	mayOmit := differs && grows
 	return omits || mayOmit
 }

@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/recovery/executor"
@@ -31,8 +28,8 @@ func (c *checker) undecidedColumns(ctx context.Context, x *executor.Executor, cl
 }
 
 // generatedColumns names the columns that a sink publishes, but the server does not log.
-func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) {
-	unlogged, err := source.UnloggedColumns(ctx, nil)
+func (c *sinkCheck) generatedColumns(ctx context.Context) {
+	unlogged, err := c.source.UnloggedColumns(ctx, nil)
 	if err != nil {
 		if ctx.Err() == nil { // the step reports that
 			c.unchecked(SeverityWarning, "generated columns", err)
@@ -40,9 +37,9 @@ func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewe
 		return
 	}
 	columnsOf := func(t tablename.Ref) []string { return unlogged[t.Name] }
-	published := factory.MatchTables(s.Tables)
+	published := factory.MatchTables(c.sink.Tables)
 	var affected []tablename.Ref
-	for _, t := range tables {
+	for _, t := range c.tables {
 		if published(t.Ref) && len(columnsOf(t.Ref)) > 0 {
 			affected = append(affected, t.Ref)
 		}
@@ -51,11 +48,11 @@ func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewe
 		return
 	}
 	var names []string
-	c.eachDefinition(ctx, source, affected, func(t tablename.Ref, e *event.Event, err error) {
+	c.eachDefinition(ctx, affected, func(t tablename.Ref, e *event.Event, err error) {
 		if err != nil {
 			return // capturedColumns has reported it
 		}
-		layout, err := previewer.MessageLayout(ctx, e.Table)
+		layout, err := c.previewer.MessageLayout(ctx, e.Table)
 		if err != nil || layout.Outbox {
 			return // the check of the rules reports the error
 		}
@@ -69,9 +66,9 @@ func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewe
 		return
 	}
 	effect := "messages will lack them"
-	if needsAllColumns(s) {
+	if needsAllColumns(c.sink) {
 		effect = "the sink can stop at the first one"
-	} else if factory.Fills(s) {
+	} else if factory.Fills(c.sink) {
 		effect += ", and their tables cannot converge"
 	}
 	c.warn(fmt.Sprintf("%s, so %s: %s", generated.Cause, effect, listNames(names)), generated.Fix)

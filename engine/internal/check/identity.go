@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/binlogmq/binlogmq/bridge"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -15,16 +14,16 @@ import (
 
 // identity reports lost state and identity conflicts. Other steps of the check
 // report unreadable state and unreachable brokers.
-func (c *checker) identity(ctx context.Context, d *state.Destination, p *factory.Publisher) {
-	saved, err := latestSinkState(ctx, d, p.Config)
+func (c *sinkCheck) identity(ctx context.Context) {
+	saved, err := c.latestSinkState(ctx)
 	if err != nil || c.stateUnknown {
 		return
 	}
-	err = p.Bridge.CheckIdentity(ctx, saved)
+	err = c.publisher.Bridge.CheckIdentity(ctx, saved)
 	switch code := errcode.Of(err); {
 	case code == errcode.StateRolledBack && saved != nil:
 		// A running sink may have advanced its state and its marker between our reads.
-		if now, _ := latestSinkState(ctx, d, p.Config); now == nil || now.Revision <= saved.Revision {
+		if now, _ := c.latestSinkState(ctx); now == nil || now.Revision <= saved.Revision {
 			c.failed(err)
 		}
 	case code == errcode.SinkStateLost, code == errcode.SinkNameTaken, code == errcode.SinkIdentityConflict:
@@ -35,11 +34,11 @@ func (c *checker) identity(ctx context.Context, d *state.Destination, p *factory
 }
 
 // latestSinkState returns the state that the sink would publish with, or nil.
-func latestSinkState(ctx context.Context, d *state.Destination, s *config.Sink) (*bridge.State, error) {
-	id := state.SinkID(d.Config.Name, s.Name)
-	record, err := state.NewRewind(d.Store, id).Load(ctx, id) // an active rewind has the newer state
+func (c *sinkCheck) latestSinkState(ctx context.Context) (*bridge.State, error) {
+	id := state.SinkID(c.Config.Name, c.sink.Name)
+	record, err := state.NewRewind(c.Store, id).Load(ctx, id) // an active rewind has the newer state
 	if errors.Is(err, meta.ErrNotFound) {
-		record, err = d.Store.Load(ctx, id)
+		record, err = c.Store.Load(ctx, id)
 	}
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil, nil

@@ -54,8 +54,8 @@ func TestCheckDistinguishesARunningSinkFromARollback(t *testing.T) {
 		o.Identity = &bridge.IdentityOptions{DetectRollback: true}
 		p.Bridge, err = bridge.New(o)
 		must(t, err)
-		c := &checker{cfg: cfg}
-		if c.identity(t.Context(), d, p); count(c.findings, SeverityError) != wantErrors {
+		c := &sinkCheck{checker: &checker{cfg: cfg}, Destination: d, sink: p.Config, publisher: p}
+		if c.identity(t.Context()); count(c.findings, SeverityError) != wantErrors {
 			t.Errorf("saved revision %d, marker revision 2: %+v", savedMeanwhile, c.findings)
 		}
 	}

@@ -4,68 +4,63 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // unusedPartitions warns that the sink's next start will move keys, or that a mirror leaves partitions empty.
-func (c *checker) unusedPartitions(ctx context.Context, s *config.Sink, saved *bridge.State, out sink.Sink) {
-	broker, ok := out.(sink.Broker)
-	if !ok || saved == nil || len(saved.Partitions) == 0 || c.sectionFailed() {
+func (c *sinkCheck) unusedPartitions(ctx context.Context) {
+	if c.broker == nil || c.saved == nil || len(c.saved.Partitions) == 0 || c.sectionFailed() {
 		return
 	}
-	unused, _ := bridge.NewPartitionPolicy(s).Unused(ctx, broker, saved) // the broker check reports an error
+	unused, _ := bridge.NewPartitionPolicy(c.sink).Unused(ctx, c.broker, c.saved) // the broker check reports an error
 	if problem, fix := unused.Describe(); problem != "" {
 		c.warn(problem, fix)
 	}
 }
 
 // changedDefaults reports the stop of a sink whose messages a default would change. After a stop, it
-// returns the sink with the lines that keep them, so that other checks do not report that change too.
-func (c *checker) changedDefaults(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector) *config.Sink {
-	changes, err := d.CheckDefaults(ctx, source, c.cfg, withoutFilters(s))
+// gives c.sink the lines that keep them, so that other checks do not report that change too.
+func (c *sinkCheck) changedDefaults(ctx context.Context) {
+	changes, err := c.CheckDefaults(ctx, c.source, c.cfg, withoutFilters(c.sink))
 	if err == nil {
-		return s
+		return
 	}
 	c.failedEach(err)
-	return factory.Keeping(s, changes...)
+	c.sink = factory.Keeping(c.sink, changes...)
 }
 
 // movedKeys warns if the settings give rows other topics, keys or partitions than the
 // saved ones, under which the sink has published. It returns the tables concerned.
-func (c *checker) movedKeys(ctx context.Context, d *state.Destination, p *factory.Publisher, source *connector.Connector, in fillInputs) (all []string) {
-	s, saved := p.Config, in.saved
-	if saved == nil || s.File != nil || saved.Fingerprint == p.Bridge.Fingerprint() {
+func (c *sinkCheck) movedKeys(ctx context.Context) (all []string) {
+	s, saved := c.sink, c.saved
+	if saved == nil || s.File != nil || saved.Fingerprint == c.publisher.Bridge.Fingerprint() {
 		return nil
 	}
 	recipe := state.LastRecipe(saved)
 	if recipe == nil {
 		return nil // the sink has not run yet
 	}
-	before, after, err := factory.ComparablePreviewers(c.cfg, d.Config, s, saved, recipe)
+	before, after, err := factory.ComparablePreviewers(c.cfg, c.Config, s, saved, recipe)
 	if err != nil {
 		c.warnOf("cannot tell whether the changed settings move keys", err)
 		return nil
 	}
 	published, moved := factory.MatchTables(recipe.Tables), map[string][]string{}
-	filter := factory.MatchTables(strings.FieldsFunc(recipe.Filter, func(r rune) bool { return r == ',' }))
+	filter := factory.MatchTables(recipe.FilterPatterns())
 	both := []ruleScope{{matches: func(t tablename.Ref) bool { return published(t) && filter(t) }}}
 	var unfilled []tablename.Ref
-	err = source.Sample(ctx, selectTables(in.tables, s.Tables, both), 0, func(t tablename.Ref, e *event.Event, err error) error {
+	err = c.source.Sample(ctx, c.selectTables(s.Tables, both), 0, func(t tablename.Ref, e *event.Event, err error) error {
 		if err == nil { // the check of the rules reports errors
 			if what := keyChange(ctx, before, after, e.Table); what != "" {
 				moved[what] = append(moved[what], t.String())
-				if what == movesTopic && !in.fillable[t] {
+				if what == movesTopic && !c.fillable[t] {
 					unfilled = append(unfilled, t)
 				}
 			}
@@ -82,13 +77,13 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, p *factor
 				fix = movedMirrorFix[what]
 			}
 			if factory.Fills(s) && what == movesTopic && len(unfilled) > 0 {
-				fix = "before you move the consumers, publish the rows that the mirror will not: " + state.SnapshotCommand(c.cfg.Path(), d.Config.Name, s.Name, state.Patterns(unfilled))
+				fix = "before you move the consumers, publish the rows that the mirror will not: " + state.SnapshotCommand(c.cfg.Path(), c.Config.Name, s.Name, state.Patterns(unfilled))
 			}
 			all = append(all, names...)
 			c.warn(fmt.Sprintf(what, listNames(names)), fix)
 		}
 	}
-	if len(moved) == 0 && recipe.Compatibility != p.Bridge.Recipe().Compatibility {
+	if len(moved) == 0 && recipe.Compatibility != c.publisher.Bridge.Recipe().Compatibility {
 		c.warn("changing compatibility changes the bytes and partitions of keys with emoji, control characters or empty strings", movedKeysFix[movesKeys])
 	}
 	return all
@@ -135,8 +130,8 @@ func keyChange(ctx context.Context, before, after *encode.Previewer, t *event.Ta
 }
 
 // isoKeys names the key columns that do not get the pattern of their type.
-func (c *checker) isoKeys(ctx context.Context, formats timeformat.Set, previewer *encode.Previewer, t *event.Table) {
-	layout, err := previewer.Layout(ctx, t)
+func (c *sinkCheck) isoKeys(ctx context.Context, formats timeformat.Set, t *event.Table) {
+	layout, err := c.previewer.Layout(ctx, t)
 	if err != nil {
 		return // Preview reports it
 	}

@@ -6,21 +6,20 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // load reports what a destination will ask of its source.
-func (c *checker) load(ctx context.Context, d *config.Destination, source *connector.Connector, tables []connector.CapturedTable) {
+func (c *destinationCheck) load(ctx context.Context) {
 	var read []tablename.Ref
-	selected := c.firstSnapshot(d)
-	for _, t := range tables {
+	selected := c.firstSnapshot()
+	for _, t := range c.tables {
 		if selected(t.Ref) {
 			read = append(read, t.Ref)
 		}
 	}
-	load := source.EstimateLoad(ctx, read)
+	load := c.source.EstimateLoad(ctx, read)
 	snapshot := fmt.Sprintf("the first snapshot reads about %d rows and %.1f MiB", load.Rows, float64(load.Bytes)/(1<<20))
 	switch {
 	case len(read) == 0:
@@ -32,7 +31,8 @@ func (c *checker) load(ctx context.Context, d *config.Destination, source *conne
 }
 
 // firstSnapshot matches the captured tables whose existing rows a first start reads.
-func (c *checker) firstSnapshot(d *config.Destination) func(tablename.Ref) bool {
+func (c *destinationCheck) firstSnapshot() func(tablename.Ref) bool {
+	d := c.Config
 	if servesClients := c.cfg.Canal != nil || len(d.Sinks) == 0; servesClients && d.Start == config.StartSnapshot {
 		return factory.MatchTables(d.Snapshot.Tables)
 	}

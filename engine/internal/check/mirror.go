@@ -7,12 +7,10 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/keyless"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 func createsCompacted(s *config.Sink) bool {
@@ -24,9 +22,8 @@ type fillInputs struct {
 	saved    *bridge.State // nil before the sink's first run
 	moved    []string      // tables that get other topics, keys or partitions
 	expiring []string      // topics
-	tables   []connector.CapturedTable
 
-	otherCluster bool
+	changesCluster bool
 
 	// The results of planFill.
 	fillable map[tablename.Ref]bool // the mirror publishes the rows that their topics lack
@@ -35,70 +32,70 @@ type fillInputs struct {
 }
 
 // planFill finds the tables whose existing rows a mirror can publish.
-func (c *checker) planFill(ctx context.Context, d *state.Destination, p *factory.Publisher, in *fillInputs) {
-	if !factory.Fills(p.Config) {
+func (c *sinkCheck) planFill(ctx context.Context) {
+	if !factory.Fills(c.sink) {
 		return
 	}
-	in.fillable = map[tablename.Ref]bool{}
-	in.keyless = map[tablename.Ref]bool{}
-	snapshot := in.saved == nil && d.Config.StartsWithSnapshot(p.Config)
-	for _, t := range in.tables {
-		in.keyless[t.Ref] = !snapshot && !keyless.HasKey(t)
+	c.fillable = map[tablename.Ref]bool{}
+	c.keyless = map[tablename.Ref]bool{}
+	snapshot := c.saved == nil && c.Config.StartsWithSnapshot(c.sink)
+	for _, t := range c.tables {
+		c.keyless[t.Ref] = !snapshot && !keyless.HasKey(t)
 	}
-	wanted := factory.FilledTables(d.Config, p.Config, snapshot)
+	wanted := factory.FilledTables(c.Config, c.sink, snapshot)
 	for _, r := range c.listedRoutes() {
-		t := in.nameOf(r)
-		comparable := len(r.Key) > 0 && !in.keyless[t] && !slices.Contains(in.expiring, r.Topic)
-		in.fillable[t] = wanted(t) && (snapshot || comparable)
+		t := c.nameOf(r)
+		comparable := len(r.Key) > 0 && !c.keyless[t] && !slices.Contains(c.expiring, r.Topic)
+		c.fillable[t] = wanted(t) && (snapshot || comparable)
 	}
-	edit := keyless.Edit{Global: c.cfg, Destination: d, Publisher: p, Saved: in.saved}
+	edit := keyless.Edit{Global: c.cfg, Destination: c.Destination, Publisher: c.publisher, Saved: c.saved}
 	if c.sectionFailed() || c.stateUnknown || !edit.MayFill() {
 		return
 	}
-	fill, err := edit.Plan(ctx, in.tables)
+	fill, err := edit.Plan(ctx, c.tables)
 	if err != nil {
 		c.unchecked(SeverityWarning, "whether tables without a key get a snapshot", err)
 	}
-	in.left = fill.Left
+	c.left = fill.Left
 	for _, t := range slices.Concat(fill.Due, fill.Queued) {
-		in.fillable[t] = true
+		c.fillable[t] = true
 	}
 }
 
-func (in *fillInputs) nameOf(r TableRoute) tablename.Ref {
-	return r.TableName().WithCaseless(in.tables[0].Caseless)
+func (c *sinkCheck) nameOf(r TableRoute) tablename.Ref {
+	return r.TableName().WithCaseless(c.tables[0].Caseless)
 }
 
 // estimateFill reports how many existing rows a mirror may publish, and which it cannot. It reads
 // neither tables nor topics, so it also counts the rows that already have a message.
-func (c *checker) estimateFill(ctx context.Context, saved *state.Destination, s *config.Sink, source *connector.Connector, out sink.Sink, in fillInputs) {
-	if !factory.Fills(s) || len(in.tables) == 0 || c.sectionFailed() {
+func (c *sinkCheck) estimateFill(ctx context.Context) {
+	if !factory.Fills(c.sink) || len(c.tables) == 0 || c.sectionFailed() {
 		return
 	}
-	d, routes := saved.Config, c.listedRoutes()
-	mirrored, missing := factory.MirroredTables(state.LastRecipe(in.saved), saved.History), missingTopics(ctx, out, routes)
-	slices.Sort(in.moved)
+	d, routes := c.Config, c.listedRoutes()
+	mirrored, missing := factory.MirroredTables(state.LastRecipe(c.saved), c.History), c.missingTopics(ctx, routes)
+	slices.Sort(c.moved)
 	var filled, left, withoutTopic []tablename.Ref
 	for _, r := range routes {
-		t := in.nameOf(r)
-		_, moved := slices.BinarySearch(in.moved, r.TableName().String())
-		edited := !mirrored(t) || moved || in.otherCluster || slices.Contains(in.left, t)
+		t := c.nameOf(r)
+		_, moved := slices.BinarySearch(c.moved, r.TableName().String())
+		edited := !mirrored(t) || moved || c.changesCluster || slices.Contains(c.left, t)
 		switch {
 		case !edited && !missing(r.Topic):
-		case in.fillable[t]:
+		case c.fillable[t]:
 			filled = append(filled, t)
-		case in.keyless[t] && edited:
+		case c.keyless[t] && edited:
 			left = append(left, t)
-		case in.keyless[t] && c.update != nil:
+		case c.keyless[t] && c.update != nil:
 			withoutTopic = append(withoutTopic, t)
 		}
 	}
-	c.reportFill(filled, source.EstimateRows(ctx, filled))
-	estimates := source.EstimateRows(ctx, withoutTopic)
+	c.reportFill(filled, c.source.EstimateRows(ctx, filled))
+	estimates := c.source.EstimateRows(ctx, withoutTopic)
 	withoutTopic = slices.DeleteFunc(withoutTopic, func(t tablename.Ref) bool { return estimates[t] == 0 })
 	if patterns := state.Patterns(append(left, withoutTopic...)); len(patterns) > 0 {
 		c.warn(keyless.Warning+": "+listNames(patterns),
-			"if consumers lack them, run this after the change: "+state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, patterns))
+			"if consumers lack them, run this after the change: "+state.SnapshotCommand(c.cfg.Path(), d.Name, c.sink.Name, patterns))
 	}
 }
 
@@ -128,9 +125,9 @@ func (c *checker) reportFill(tables []tablename.Ref, estimates map[tablename.Ref
 
 // missingTopics matches the topics that the broker lacks. It asks about the first ones. If
 // none of those exists, it assumes the same of the rest.
-func missingTopics(ctx context.Context, out sink.Sink, routes []TableRoute) func(string) bool {
+func (c *sinkCheck) missingTopics(ctx context.Context, routes []TableRoute) func(string) bool {
 	asked := firstTopics(routes)
-	counts := partitionCounts(ctx, out, asked)
+	counts := c.partitionCounts(ctx, asked)
 	return func(topic string) bool {
 		return len(counts) == 0 || counts[topic] == 0 && slices.Contains(asked, topic)
 	}

@@ -46,8 +46,8 @@ func TestAnotherPipelineIsNotLostState(t *testing.T) {
 		p.Bridge, err = bridge.New(o)
 		must(t, err)
 
-		check := &checker{cfg: cfg}
-		check.identity(t.Context(), d, p)
+		check := &sinkCheck{checker: &checker{cfg: cfg}, Destination: d, sink: p.Config, publisher: p}
+		check.identity(t.Context())
 		text := fmt.Sprintf("%+v", check.findings)
 		taken := c.want == errcode.SinkNameTaken
 		if !strings.Contains(text, string(c.want)) || strings.Contains(text, "`name: crm`") != taken || strings.Contains(text, "restore the state") == taken {

@@ -6,10 +6,12 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 )
 
 // addedProtection warns that the column rules that a reload adds do not reach published messages.
-func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
+func (c *sinkCheck) addedProtection() {
+	s := c.sink
 	if c.update == nil || c.update.Old == nil {
 		return
 	}
@@ -20,7 +22,7 @@ func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
 	}
 	before := columnRules(old, oldSink)
 	var tables []string
-	for _, rule := range columnRules(d, s) {
+	for _, rule := range columnRules(c.Config, s) {
 		if rule.Hides() && !slices.Contains(tables, rule.Table) && !slices.ContainsFunc(before, func(b config.ColumnRule) bool { return hidesAsMuch(&b, &rule) }) {
 			tables = append(tables, rule.Table)
 		}
@@ -28,7 +30,7 @@ func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
 	if len(tables) == 0 {
 		return
 	}
-	fix := "replace each row's last message with: " + state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, tables)
+	fix := "replace each row's last message with: " + state.SnapshotCommand(c.cfg.Path(), c.Config.Name, s.Name, tables)
 	if s.Mirror && s.AutoRepair != nil && s.AutoRepair.AfterAlter {
 		fix = "the mirror publishes the rows again; only if a table does not become equal, " + fix
 	}
@@ -53,10 +55,6 @@ func hidesAsMuch(old, next *config.ColumnRule) bool {
 			return false
 		}
 	}
-	includesAsMuch := len(next.Include) == 0 || len(old.Include) > 0 && containsAll(next.Include, old.Include)
-	return old.Table == next.Table && includesAsMuch && containsAll(hidden, slices.Concat(next.Exclude, next.Mask, next.Hash))
-}
-
-func containsAll(list, items []string) bool {
-	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
+	includesAsMuch := len(next.Include) == 0 || len(old.Include) > 0 && lists.ContainsAll(next.Include, old.Include)
+	return old.Table == next.Table && includesAsMuch && lists.ContainsAll(hidden, slices.Concat(next.Exclude, next.Mask, next.Hash))
 }

@@ -20,7 +20,7 @@ func TestNewMaskNeedsNoSnapshotInAMirror(t *testing.T) {
 		masked := test.sink
 		masked.Columns = []config.ColumnRule{{Table: "shop.customers", Mask: []string{"email"}}}
 		c := &checker{cfg: &config.Config{}, update: &Update{Old: old}}
-		c.addedProtection(old, &masked)
+		newSinkCheck(c, old, &masked).addedProtection()
 		if len(c.findings) != 1 || !strings.HasPrefix(c.findings[0].Fix, test.want) {
 			t.Errorf("%s: findings are %+v, want one whose fix starts with %q", name, c.findings, test.want)
 		}

@@ -7,18 +7,17 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 const setupSubject = "what an administrator must prepare"
 
 // surveyPulsar must follow declareTopics.
-func (c *checker) surveyPulsar(ctx context.Context, out sink.Sink, topics []string) {
+func (c *sinkCheck) surveyPulsar(ctx context.Context, topics []string) {
 	unreachable := func(f Finding) bool { return f.Section == c.section && f.Code == string(errcode.PulsarUnreachable) }
 	if c.update != nil || slices.ContainsFunc(c.findings, unreachable) {
 		return
 	}
-	needs, err := factory.PulsarSetup(ctx, out, topics)
+	needs, err := factory.PulsarSetup(ctx, c.out, topics)
 	if err != nil && ctx.Err() == nil && !c.sectionFailed() {
 		c.unchecked(SeverityWarning, setupSubject, err)
 	}

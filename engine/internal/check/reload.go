@@ -87,7 +87,8 @@ func (c *checker) lasting(steps func()) {
 // build returns the error that building the destination's pipeline would return.
 func (c *checker) build(ctx context.Context, s *config.Destination) error {
 	source, err := factory.NewSource(s, factory.SourceState{}, c.log)
-	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: s.Name, Logger: c.log, Drivers: c.drivers}
+	env := c.sinkEnv(s.Name)
+	env.Drivers = c.drivers
 	for i := 0; err == nil && i < len(s.Sinks); i++ {
 		sink := &s.Sinks[i]
 		defer factory.OutputCleanup(sink)()

@@ -14,19 +14,18 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
-// repairCoverage names what auto_repair cannot cover, and returns the topics that
-// expire messages.
-func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out sink.Sink) (expiring []string) {
+// repairCoverage names what auto_repair cannot cover, and notes the topics that
+// expire messages in c.expiring.
+func (c *sinkCheck) repairCoverage(ctx context.Context) {
+	s := c.sink
 	if s.AutoRepair == nil {
-		return nil
+		return
 	}
-	broker, hasTopics := out.(sink.Broker)
-	if flat := factory.FlatLayout(s); !hasTopics || flat != nil && flat.DropsDeletes {
+	if flat := factory.FlatLayout(s); c.broker == nil || flat != nil && flat.DropsDeletes {
 		c.warnRepair("does nothing for a file sink, or a sink that drops deletes", "remove the key")
-		return nil
+		return
 	}
 	if s.Kafka != nil && !factory.ExactlyOnce(s) {
 		c.warnRepair("deletes nothing, because at_least_once cannot prove which keys the sink wrote", "use delivery: sequenced")
@@ -54,43 +53,41 @@ func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out sink.S
 		c.warnRepair("cannot cover tables without a unique message key: "+listNames(keyless),
 			"their changes are still published; add a primary key if the schema is yours, exclude them in tables, or move them to a sink without auto_repair")
 	}
-	c.readPermission(ctx, out, firstTopics(keyed))
-	return c.retention(ctx, s, broker, firstTopics(keyed))
+	c.readPermission(ctx, firstTopics(keyed))
+	c.expiring = c.retention(ctx, firstTopics(keyed))
 }
 
 // erasure warns about the topics of a mirror that will keep deleted rows for too long.
-func (c *checker) erasure(ctx context.Context, s *config.Sink, out sink.Sink) {
-	broker, hasTopics := out.(sink.Broker)
-	if !hasTopics || s.ErasureDeadline() == 0 || c.sectionFailed() {
+func (c *sinkCheck) erasure(ctx context.Context) {
+	if c.broker == nil || c.sink.ErasureDeadline() == 0 || c.sectionFailed() {
 		return
 	}
-	hasRows := factory.MatchTables(state.WithoutOutboxes(s))
+	hasRows := factory.MatchTables(state.WithoutOutboxes(c.sink))
 	keyed := slices.DeleteFunc(c.listedRoutes(), func(t TableRoute) bool {
 		return len(t.Key) == 0 || !hasRows(t.TableName().WithCaseless(true))
 	})
-	topics, err := broker.InspectErasure(ctx, firstTopics(keyed))
+	topics, err := c.broker.InspectErasure(ctx, firstTopics(keyed))
 	if err != nil {
 		c.unchecked(SeverityWarning, "whether deleted rows leave the topics in time", err)
 	}
-	for _, late := range factory.LateErasures(s, topics) {
+	for _, late := range factory.LateErasures(c.sink, topics) {
 		c.warn(late.Message, strings.Join(late.Fixes, "\n"))
 	}
 }
 
 // mirrorSettings prints the commands for a mirror's existing topics. Unlike the other checks of topics, it covers all.
-func (c *checker) mirrorSettings(ctx context.Context, s *config.Sink, out sink.Sink) {
-	broker, hasTopics := out.(sink.Broker)
-	if !hasTopics || !factory.CompactsTopics(s) || c.sectionFailed() {
+func (c *sinkCheck) mirrorSettings(ctx context.Context) {
+	if c.broker == nil || !factory.CompactsTopics(c.sink) || c.sectionFailed() {
 		return
 	}
-	hasRows := factory.MatchTables(state.WithoutOutboxes(s))
+	hasRows := factory.MatchTables(state.WithoutOutboxes(c.sink))
 	topics := map[string]bool{}
 	for _, t := range c.listedRoutes() {
 		if len(t.Key) > 0 && hasRows(t.TableName().WithCaseless(true)) {
 			topics[t.Topic] = true
 		}
 	}
-	commands, err := broker.MirrorCommands(ctx, slices.Sorted(maps.Keys(topics)))
+	commands, err := c.broker.MirrorCommands(ctx, slices.Sorted(maps.Keys(topics)))
 	if err != nil {
 		c.unchecked(SeverityWarning, "the settings of the mirror's topics", err)
 	}
@@ -100,8 +97,8 @@ func (c *checker) mirrorSettings(ctx context.Context, s *config.Sink, out sink.S
 }
 
 // readPermission warns about the topics that the sink may not read, even before they exist.
-func (c *checker) readPermission(ctx context.Context, out sink.Sink, topics []string) {
-	states, err := ownership.InspectTopics(ctx, factory.Ownership(out), topics)
+func (c *sinkCheck) readPermission(ctx context.Context, topics []string) {
+	states, err := ownership.InspectTopics(ctx, factory.Ownership(c.out), topics)
 	if err != nil && !c.sectionFailed() {
 		c.unchecked(SeverityWarning, "whether the sink may read its topics", err)
 	}
@@ -122,11 +119,11 @@ func (c *checker) warnRepair(what, fix string) {
 
 // retention warns about topics that may lose a key's last message, and returns those
 // that are known to.
-func (c *checker) retention(ctx context.Context, s *config.Sink, broker sink.Broker, topics []string) (expiring []string) {
-	compacted := broker.CompactedTopics(ctx, topics)
+func (c *sinkCheck) retention(ctx context.Context, topics []string) (expiring []string) {
+	compacted := c.broker.CompactedTopics(ctx, topics)
 	var commands, unknown []string
 	for i, topic := range topics {
-		command, err := broker.CompactCommand(ctx, topic)
+		command, err := c.broker.CompactCommand(ctx, topic)
 		if err != nil {
 			if !c.sectionFailed() {
 				c.unchecked(SeverityWarning, fmt.Sprintf("the retention of %d of %d topics", len(topics)-i, len(topics)), err)
@@ -140,12 +137,12 @@ func (c *checker) retention(ctx context.Context, s *config.Sink, broker sink.Bro
 			unknown = append(unknown, topic)
 		}
 	}
-	if len(expiring) > 0 && !factory.CompactsTopics(s) { // mirrorSettings has those commands
+	if len(expiring) > 0 && !factory.CompactsTopics(c.sink) { // mirrorSettings has those commands
 		c.warnRepair("does not refill topics that expire messages, so they cannot converge: "+listNames(expiring), strings.Join(slices.Compact(commands), "\n"))
 	}
 	if len(unknown) > 0 {
 		c.warnRepair("misses the keys that retention removes from topics that are not known to be compacted: "+listNames(unknown),
-			"compact the topics"+compactionSetting(s)+", or keep their messages forever; see docs/reference/repair.md")
+			"compact the topics"+compactionSetting(c.sink)+", or keep their messages forever; see docs/reference/repair.md")
 	}
 	return expiring
 }

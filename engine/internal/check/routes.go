@@ -14,35 +14,37 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // routes lists the tables of a sink and returns its distinct topics, fixed names
 // first.
-func (c *checker) routes(ctx context.Context, destination string, s *config.Sink, rule bridge.KeyRule, previewer *encode.Previewer, tables []connector.CapturedTable) []string {
+func (c *sinkCheck) routes(ctx context.Context, rule bridge.KeyRule) []string {
+	s := c.sink
 	wanted := factory.MatchTables(s.Tables)
 	keyOf := messageKeys(s, rule)
 	fixed, perTable := map[string]bool{}, map[string]bool{}
-	metadata := factory.MetadataTopics(s, destination)
+	metadata := factory.MetadataTopics(s, c.Config.Name)
 	for _, topic := range metadata {
 		fixed[topic] = true
-		c.sharedTopic(destination, s, TableRoute{Topic: topic}, "")
+		c.sharedTopic(TableRoute{Topic: topic}, "")
 	}
-	for i, template := range factory.TopicTemplates(s, destination) {
-		topicOf, err := factory.TopicNames(s, template, destination)
+	for i, template := range factory.TopicTemplates(s, c.Config.Name) {
+		topicOf, err := factory.TopicNames(s, template, c.Config.Name)
 		if c.failed(err) {
 			continue
 		}
 		if !strings.Contains(template, "{") {
 			fixed[template] = true
 		}
-		for _, t := range tables {
+		for _, t := range c.tables {
 			if !wanted(t.Ref) {
 				continue
 			}
 			var to encode.Placement
 			if i == 0 {
-				to, err = previewer.Preview(ctx, &event.Event{Table: event.TableOf(t.Ref)}, nil)
+				to, err = c.previewer.Preview(ctx, &event.Event{Table: event.TableOf(t.Ref)}, nil)
 			} else if to.Topic, err = topicOf(t.Schema, t.Table); err != nil {
 				err = errcode.SinkTopicInvalid.Errorf("%w", err).WithFix("change the topic template, or exclude the table in the sink's tables")
 			}
@@ -68,35 +70,34 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 				}
 				route := TableRoute{Schema: t.Schema, Name: t.Table, Key: key, Topic: to.Topic}
 				c.addTable(route, origin)
-				c.sharedTopic(destination, s, route, to.KeyField)
+				c.sharedTopic(route, to.KeyField)
 			}
 		}
 	}
 	return append(slices.Sorted(maps.Keys(fixed)), slices.Sorted(maps.Keys(perTable))...)
 }
 
-// hiddenKeys finds the backup copies that lose their key to an inherited rule, and the tables whose key
+// findHiddenKeys finds the backup copies that lose their key to an inherited rule, and the tables whose key
 // is computed from a hidden column. It ignores errors, which the check of the rules reports.
-func hiddenKeys(ctx context.Context, d *config.Destination, source *connector.Connector, previewer *encode.Previewer, tables []connector.CapturedTable) map[tablename.Ref]bool {
-	ruled := factory.MatchTables(factory.FollowedRules(d).Columns)
+func (c *sinkCheck) findHiddenKeys(ctx context.Context) {
+	ruled := factory.MatchTables(factory.FollowedRules(c.Config).Columns)
 	var suspects []tablename.Ref
-	for _, t := range tables {
+	for _, t := range c.tables {
 		if len(t.Aliases) > 0 || ruled(t.Ref) {
 			suspects = append(suspects, t.Ref)
 		}
 	}
 	if len(suspects) == 0 {
-		return nil
+		return
 	}
-	hidden := map[tablename.Ref]bool{}
-	_ = source.Sample(ctx, suspects, 0, func(t tablename.Ref, e *event.Event, err error) error {
+	c.hiddenKeys = map[tablename.Ref]bool{}
+	_ = c.source.Sample(ctx, suspects, 0, func(t tablename.Ref, e *event.Event, err error) error {
 		if err == nil {
-			layout, err := previewer.Layout(ctx, e.Table)
-			hidden[t] = err == nil && len(layout.Key) == 0
+			layout, err := c.previewer.Layout(ctx, e.Table)
+			c.hiddenKeys[t] = err == nil && len(layout.Key) == 0
 		}
 		return nil
 	})
-	return hidden
 }
 
 // addTable lists a table. origin says where its key comes from.
@@ -129,8 +130,8 @@ func (c *checker) listedRoutes() (routes []TableRoute) {
 // firstTopics returns up to maxCheckedTopics distinct topics.
 func firstTopics(routes []TableRoute) (topics []string) {
 	for _, r := range routes {
-		if len(topics) < maxCheckedTopics && !slices.Contains(topics, r.Topic) {
-			topics = append(topics, r.Topic)
+		if len(topics) < maxCheckedTopics {
+			topics = lists.AppendNew(topics, r.Topic)
 		}
 	}
 	return topics
@@ -139,8 +140,8 @@ func firstTopics(routes []TableRoute) (topics []string) {
 const primaryKey = "primary key"
 
 // keyRule reports and returns the key rule that the sink's next run applies.
-func (c *checker) keyRule(s *config.Sink, saved *bridge.State) bridge.KeyRule {
-	rule := bridge.KeyRule(s.KeyRule).For(saved)
+func (c *sinkCheck) keyRule(saved *bridge.State) bridge.KeyRule {
+	rule := bridge.KeyRule(c.sink.KeyRule).For(saved)
 	if rule == bridge.UniqueKeys {
 		c.infof("key rule unique: a table without a primary key uses its first unique NOT NULL key")
 	} else {

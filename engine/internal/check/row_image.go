@@ -4,16 +4,16 @@ import (
 	"context"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 )
 
 // rowImage says what partial row images would do to a sink.
-func (c *checker) rowImage(ctx context.Context, s *config.Sink, source *connector.Connector) {
+func (c *sinkCheck) rowImage(ctx context.Context) {
+	s := c.sink
 	if !needsAllColumns(s) && !factory.NeedsWholeRows(s) {
 		return
 	}
-	image, fix, err := source.RowImage(ctx)
+	image, fix, err := c.source.RowImage(ctx)
 	switch {
 	case ctx.Err() != nil: // the step reports that
 	case err != nil:

@@ -19,7 +19,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // ruleScope is the set of tables that one rule selects.
@@ -60,13 +59,13 @@ func ruleScopes(s *config.Sink) (all []ruleScope) {
 
 // capturedColumns binds a destination's column rules to the current definitions
 // of the tables they select.
-func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, source *connector.Connector, tables []connector.CapturedTable) {
+func (c *destinationCheck) capturedColumns(ctx context.Context) {
 	var scopes []ruleScope
-	for i, r := range d.Columns {
+	for i, r := range c.Config.Columns {
 		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), factory.MatchTables([]string{tablefilter.IgnoreCase(r.Table)}), true})
 	}
-	c.unusedRules(scopes, factory.DestinationLines(c.cfg, d), tables)
-	c.eachDefinition(ctx, source, selectTables(tables, nil, scopes), func(t tablename.Ref, e *event.Event, err error) {
+	c.unusedRules(scopes, factory.DestinationLines(c.cfg, c.Config))
+	c.eachDefinition(ctx, c.selectTables(nil, scopes), func(t tablename.Ref, e *event.Event, err error) {
 		if c.failed(err) {
 			return
 		}
@@ -86,11 +85,11 @@ func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, so
 }
 
 // inheritance reports what a table's lineage means for a sink's rules.
-func (c *checker) inheritance(d *config.Destination, s *config.Sink, t *event.Table) {
+func (c *sinkCheck) inheritance(t *event.Table) {
 	if len(t.Aliases("")) == 0 && !slices.ContainsFunc(t.Columns, func(k event.Column) bool { return len(t.Aliases(k.Name)) > 0 }) {
 		return
 	}
-	inherited, err := factory.Inheritance(c.cfg, d, s, t)
+	inherited, err := factory.Inheritance(c.cfg, c.Config, c.sink, t)
 	if c.failed(err) {
 		return
 	}
@@ -101,9 +100,11 @@ func (c *checker) inheritance(d *config.Destination, s *config.Sink, t *event.Ta
 
 // rules does the same for a sink's rules and codec. It returns the tables that
 // have Avro schemas.
-func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Sink, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) (placed []placedTable) {
+func (c *sinkCheck) rules(ctx context.Context) (placed []placedTable) {
+	s := c.sink
+	previewer := c.previewer
 	scopes := ruleScopes(s)
-	c.unusedRules(scopes, factory.SinkLines(c.cfg, d, s), tables)
+	c.unusedRules(scopes, factory.SinkLines(c.cfg, c.Config, s))
 	for _, r := range s.Filters { // copies inherit them
 		scopes = append(scopes, ruleScope{matches: factory.MatchTables([]string{cmp.Or(tablefilter.IgnoreCase(r.Table), "*.*")}), follows: true})
 	}
@@ -115,11 +116,11 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 		scopes = append(scopes, ruleScope{matches: factory.MatchTables(s.Tables)})
 	}
 	optional := map[string]bool{} // whether any table has the column
-	c.eachDefinition(ctx, source, selectTables(tables, s.Tables, scopes), func(t tablename.Ref, e *event.Event, err error) {
+	c.eachDefinition(ctx, c.selectTables(s.Tables, scopes), func(t tablename.Ref, e *event.Event, err error) {
 		if err != nil {
 			return // capturedColumns has reported it
 		}
-		c.inheritance(d, s, e.Table)
+		c.inheritance(e.Table)
 		for _, note := range previewer.RemovedGenerated(e.Table) {
 			c.infof("table %s: %s", t.Name, note)
 		}
@@ -137,7 +138,7 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 			}
 		}
 		if len(timeFormats) > 0 {
-			c.isoKeys(ctx, timeFormats, previewer, e.Table)
+			c.isoKeys(ctx, timeFormats, e.Table)
 		}
 		if placement, err := previewer.Preview(ctx, e, nil); err != nil {
 			c.tableFailed(t, err)
@@ -150,9 +151,9 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 }
 
 // unusedRules reports rules that match no table.
-func (c *checker) unusedRules(scopes []ruleScope, line func(string) int, tables []connector.CapturedTable) {
+func (c *destinationCheck) unusedRules(scopes []ruleScope, line func(string) int) {
 	for _, scope := range scopes {
-		if len(tables) == 0 || slices.ContainsFunc(tables, scope.selects) {
+		if len(c.tables) == 0 || slices.ContainsFunc(c.tables, scope.selects) {
 			continue
 		}
 		f := Finding{Severity: SeverityWarning, Message: scope.key + " matches no captured table", Fix: "correct the pattern, unless the table will be created later"}
@@ -164,8 +165,8 @@ func (c *checker) unusedRules(scopes []ruleScope, line func(string) int, tables 
 }
 
 // caseMisses warns about protective patterns that match only because they ignore case.
-func (c *checker) caseMisses(d *config.Destination, misses []factory.CaseMiss) {
-	c.section = fmt.Sprintf("destination %s: table patterns", d.Name)
+func (c *destinationCheck) caseMisses(misses []factory.CaseMiss) {
+	c.section = fmt.Sprintf("destination %s: table patterns", c.Config.Name)
 	for _, m := range misses {
 		message := fmt.Sprintf("%s: %s protects table %s, although their letter case differs", m.Key, m.Pattern, m.Table)
 		if m.Line > 0 {
@@ -176,17 +177,17 @@ func (c *checker) caseMisses(d *config.Destination, misses []factory.CaseMiss) {
 }
 
 // traceLineage finds the renames and copies that a start would find.
-func (c *checker) traceLineage(ctx context.Context, d *config.Destination, source *connector.Connector) {
-	cursor, _ := state.CurrentPosition(ctx, c.store, d.Name) // savedState reports the error
-	if err := source.TraceLineage(ctx, cursor); err != nil {
+func (c *destinationCheck) traceLineage(ctx context.Context) {
+	cursor, _ := state.CurrentPosition(ctx, c.store, c.Config.Name) // savedState reports the error
+	if err := c.source.TraceLineage(ctx, cursor); err != nil {
 		c.warnOf("failed to search the unread binlog for renames, so inherited rules may be missing", err)
 	}
 }
 
 // exposures warns about unprotected columns that may hold protected values.
-func (c *checker) exposures(ctx context.Context, d *config.Destination, source *connector.Connector) {
-	c.section = fmt.Sprintf("destination %s: column rules", d.Name)
-	found, err := factory.NewExposureSearch(c.cfg, d).Run(ctx, source, nil)
+func (c *destinationCheck) exposures(ctx context.Context) {
+	c.section = fmt.Sprintf("destination %s: column rules", c.Config.Name)
+	found, err := factory.NewExposureSearch(c.cfg, c.Config).Run(ctx, c.source, nil)
 	for _, x := range found {
 		if x.Unmatched == "" { // unusedRules reports the others
 			c.warn(x.Problem(), x.Fix)
@@ -198,9 +199,9 @@ func (c *checker) exposures(ctx context.Context, d *config.Destination, source *
 }
 
 // selectTables returns the tables that match the patterns and one of the scopes.
-func selectTables(tables []connector.CapturedTable, patterns []string, scopes []ruleScope) (selected []tablename.Ref) {
+func (c *destinationCheck) selectTables(patterns []string, scopes []ruleScope) (selected []tablename.Ref) {
 	wanted := factory.MatchTables(patterns)
-	for _, t := range tables {
+	for _, t := range c.tables {
 		if wanted(t.Ref) && slices.ContainsFunc(scopes, func(scope ruleScope) bool { return scope.selects(t) }) {
 			selected = append(selected, t.Ref)
 		}
@@ -210,9 +211,9 @@ func selectTables(tables []connector.CapturedTable, patterns []string, scopes []
 
 // eachDefinition calls visit with an event without rows for each table, or with
 // the error of a destination's column rule.
-func (c *checker) eachDefinition(ctx context.Context, source *connector.Connector, tables []tablename.Ref, visit func(tablename.Ref, *event.Event, error)) {
+func (c *destinationCheck) eachDefinition(ctx context.Context, tables []tablename.Ref, visit func(tablename.Ref, *event.Event, error)) {
 	remaining := len(tables)
-	err := source.Sample(ctx, tables, 0, func(t tablename.Ref, e *event.Event, err error) error {
+	err := c.source.Sample(ctx, tables, 0, func(t tablename.Ref, e *event.Event, err error) error {
 		remaining--
 		if err == nil || errcode.Of(err) == errcode.SourceColumnRule {
 			visit(t, e, err)
@@ -240,12 +241,11 @@ func (c *checker) tableFailed(t tablename.Ref, err error) {
 
 // partitionCounts returns the counts of those topics that exist. The broker
 // check reports why they cannot be read.
-func partitionCounts(ctx context.Context, out sink.Sink, topics []string) map[string]int32 {
-	broker, ok := out.(sink.Broker)
-	if !ok {
+func (c *sinkCheck) partitionCounts(ctx context.Context, topics []string) map[string]int32 {
+	if c.broker == nil {
 		return nil
 	}
-	counts, _ := broker.Recount(ctx, topics)
+	counts, _ := c.broker.Recount(ctx, topics)
 	return counts
 }
 
@@ -279,8 +279,9 @@ func (c *checker) firstUser(use topicUse, user string) string {
 
 // sharedTopic reports tables whose keys collide in a topic, and sinks that
 // compete for a Pulsar topic.
-func (c *checker) sharedTopic(destination string, s *config.Sink, t TableRoute, keyField string) {
-	name := destination + "/" + s.Name
+func (c *sinkCheck) sharedTopic(t TableRoute, keyField string) {
+	s := c.sink
+	name := c.Config.Name + "/" + s.Name
 	use := topicUse{broker: name, topic: t.Topic}
 	if s.Kafka != nil {
 		use.broker = strings.Join(s.Kafka.Brokers, ",")
@@ -301,7 +302,7 @@ func (c *checker) sharedTopic(destination string, s *config.Sink, t TableRoute, 
 	if use.key = strings.Join(t.Key, ","); s.Codec == "maxwell" {
 		use.key += " " + table
 	}
-	if other := c.firstUser(use, table+" of "+destination); other != "" {
+	if other := c.firstUser(use, table+" of "+c.Config.Name); other != "" {
 		c.add(Finding{Severity: SeverityWarning, Location: t.Topic,
 			Message: fmt.Sprintf("keys of table %s may collide with those of %s, so compaction or a tombstone could remove the other's row", table, other),
 			Fix:     "set unique_keys: true in the sink, or in the route that merges the tables, unless their keys never overlap"})

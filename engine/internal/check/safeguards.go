@@ -9,10 +9,9 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/codec"
-	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -50,8 +49,8 @@ func unsignedColumns(table string, l *encode.MessageLayout) (names []string) {
 	}
 	for _, column := range columns {
 		name := table + "." + column.Name
-		if column.Class == event.ClassUint && column.Type == event.TypeLongLong && !slices.Contains(names, name) {
-			names = append(names, name)
+		if column.Class == event.ClassUint && column.Type == event.TypeLongLong {
+			names = lists.AppendNew(names, name)
 		}
 	}
 	return names
@@ -70,7 +69,8 @@ func temporalKeyColumns(table string, l *encode.MessageLayout) (names []string) 
 // safeguards warns of the row stops that a sink has so far run without, as before an upgrade or
 // an edit, because its source may write such rows routinely.
 // saved is nil for a new sink. A reload skips this.
-func (c *checker) safeguards(ctx context.Context, d *config.Destination, s *config.Sink, saved *bridge.State, source *connector.Connector, tables []connector.CapturedTable) {
+func (c *sinkCheck) safeguards(ctx context.Context, saved *bridge.State) {
+	s := c.sink
 	if saved == nil || c.update != nil {
 		return
 	}
@@ -79,13 +79,13 @@ func (c *checker) safeguards(ctx context.Context, d *config.Destination, s *conf
 	if len(stops) == 0 {
 		return
 	}
-	previewer, err := factory.NewPreviewer(c.cfg, d, withoutFilters(s), bridge.KeyRule(s.KeyRule).For(saved), func(string) int32 { return 0 })
+	previewer, err := factory.NewPreviewer(c.cfg, c.Config, withoutFilters(s), bridge.KeyRule(s.KeyRule).For(saved), nil)
 	if c.failed(err) {
 		return
 	}
 	suspects := make([][]string, len(stops))
-	published := selectTables(tables, s.Tables, []ruleScope{{matches: factory.MatchTables(s.Tables)}})
-	c.eachDefinition(ctx, source, published, func(t tablename.Ref, e *event.Event, err error) {
+	published := c.selectTables(s.Tables, []ruleScope{{matches: factory.MatchTables(s.Tables)}})
+	c.eachDefinition(ctx, published, func(t tablename.Ref, e *event.Event, err error) {
 		if err != nil {
 			return // capturedColumns has reported it
 		}

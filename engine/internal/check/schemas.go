@@ -31,16 +31,16 @@ func codecInspectsTables(s *config.Sink) bool {
 }
 
 // schemas asks the registry or Pulsar whether it would accept the tables' schemas.
-func (c *checker) schemas(ctx context.Context, destination string, s *config.Sink, tables []placedTable) {
-	if s.Codec != "avro" {
+func (c *sinkCheck) schemas(ctx context.Context, tables []placedTable) {
+	if c.sink.Codec != "avro" {
 		return
 	}
-	registry, err := factory.NewRegistry(s)
+	registry, err := factory.NewRegistry(c.sink)
 	if c.failed(err) {
 		return
 	}
 	if registry == nil {
-		c.brokerSchemas(ctx, destination, s, tables)
+		c.brokerSchemas(ctx, tables)
 		return
 	}
 	if c.failed(withinRateLimit(ctx, func() error { return registry.Ping(ctx) })) {
@@ -79,8 +79,8 @@ func withinRateLimit(ctx context.Context, request func() error) error {
 	}
 }
 
-func (c *checker) brokerSchemas(ctx context.Context, destination string, s *config.Sink, tables []placedTable) {
-	out, err := factory.NewSink(s, factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: destination, Logger: c.log})
+func (c *sinkCheck) brokerSchemas(ctx context.Context, tables []placedTable) {
+	out, err := factory.NewSink(c.sink, c.sinkEnv(c.Config.Name))
 	if err != nil {
 		return // the broker check has reported it
 	}

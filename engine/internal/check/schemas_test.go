@@ -34,7 +34,7 @@ func TestRegistryRateLimitIsWaitedOut(t *testing.T) {
 		tables[i].Schemas.Value.Definition = `"string"`
 	}
 	c := &checker{cfg: cfg}
-	c.schemas(t.Context(), "shop", &cfg.Destinations[0].Sinks[0], tables)
+	newSinkCheck(c, &cfg.Destinations[0], &cfg.Destinations[0].Sinks[0]).schemas(t.Context(), tables)
 	if len(c.findings) != 1 || c.findings[0].Severity != SeverityInfo || lookups.Load() != 3 {
 		t.Errorf("after %d lookups: %+v", lookups.Load(), c.findings)
 	}

@@ -4,9 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/event"
@@ -15,11 +12,11 @@ import (
 
 // sharedKeys names the merged tables that have no index for the keys that others delete. Without
 // key_columns, each message key comes from an index.
-func (c *checker) sharedKeys(ctx context.Context, s *config.Sink, previewer *encode.Previewer, source *connector.Connector) {
-	if s.AutoRepair == nil || s.File != nil || len(s.KeyColumns) == 0 {
+func (c *sinkCheck) sharedKeys(ctx context.Context) {
+	if c.sink.AutoRepair == nil || c.sink.File != nil || len(c.sink.KeyColumns) == 0 {
 		return
 	}
-	names, err := unindexedTables(ctx, c.listedRoutes(), previewer, source)
+	names, err := c.unindexedTables(ctx)
 	if err != nil {
 		c.unchecked(SeverityWarning, "the indexes of tables that share keys", err)
 	} else if len(names) > 0 {
@@ -28,17 +25,17 @@ func (c *checker) sharedKeys(ctx context.Context, s *config.Sink, previewer *enc
 	}
 }
 
-func unindexedTables(ctx context.Context, routes []TableRoute, previewer *encode.Previewer, source *connector.Connector) (names []string, _ error) {
+func (c *sinkCheck) unindexedTables(ctx context.Context) (names []string, _ error) {
 	keys := map[tablename.Ref][]string{}
 	byTopic := map[string][]tablename.Ref{}
-	for _, r := range routes {
+	for _, r := range c.listedRoutes() {
 		name := tablename.Ref{Name: r.TableName()}
 		if len(r.Key) > 0 {
 			keys[name] = r.Key
 			byTopic[r.Topic] = append(byTopic[r.Topic], name)
 		}
 	}
-	reader := source.NewTableReader()
+	reader := c.source.NewTableReader()
 	indexes, err := reader.Indexes(ctx, keys)
 	reader.Close()
 	for _, merged := range byTopic {
@@ -46,9 +43,9 @@ func unindexedTables(ctx context.Context, routes []TableRoute, previewer *encode
 		if err != nil || len(merged) < 2 || len(unindexed) == 0 {
 			continue
 		}
-		err = source.Sample(ctx, unindexed, 0, func(name tablename.Ref, e *event.Event, err error) error {
+		err = c.source.Sample(ctx, unindexed, 0, func(name tablename.Ref, e *event.Event, err error) error {
 			sharesKeys := func(other tablename.Ref) bool {
-				return other != name && verify.KeysIgnoreName(ctx, previewer, e.Table, other)
+				return other != name && verify.KeysIgnoreName(ctx, c.previewer, e.Table, other)
 			}
 			if err == nil && slices.ContainsFunc(merged[:min(len(merged), verify.SampledTables)], sharesKeys) { // other checks report errors
 				names = append(names, name.String())

@@ -64,13 +64,13 @@ func (c *checker) stateEncryption(ctx context.Context) {
 }
 
 // start checks the position at which a destination without cursors starts.
-func (c *checker) start(ctx context.Context, saved *state.Destination, source *connector.Connector) {
-	d := saved.Config
-	if at, fixed, _ := c.executor(saved, source, nil).SavedStart(ctx); fixed {
+func (c *destinationCheck) start(ctx context.Context) {
+	d := c.Config
+	if at, fixed, _ := c.executor(c.Destination, c.source, nil).SavedStart(ctx); fixed {
 		c.infof("no cursor is saved; the first client begins at %s", state.PositionText(at))
 		return
 	}
-	at, reachable, err := source.CheckStart(ctx)
+	at, reachable, err := c.source.CheckStart(ctx)
 	permanent := connector.IsStop(err)
 	switch {
 	case !reachable:

@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -11,13 +10,13 @@ import (
 
 // timeZone reports a sink that has not chosen a zone, and would shift TIMESTAMP values without showing that.
 // That stops only a new sink with such a column, so the others get a warning.
-func (c *checker) timeZone(ctx context.Context, d *config.Destination, s *config.Sink, isNew bool, source *connector.Connector) {
-	if !factory.ShiftsSilently(s) {
+func (c *sinkCheck) timeZone(ctx context.Context, isNew bool) {
+	if !factory.ShiftsSilently(c.sink) {
 		return
 	}
-	zone, err := source.Zone(ctx)
+	zone, err := c.source.Zone(ctx)
 	if err == nil && isNew {
-		err = factory.RequireTimeZone(ctx, source, zone, d, s)
+		err = factory.RequireTimeZone(ctx, c.source, zone, c.Config, c.sink)
 	}
 	switch {
 	case ctx.Err() != nil: // the step reports that
@@ -26,7 +25,7 @@ func (c *checker) timeZone(ctx context.Context, d *config.Destination, s *config
 	case err != nil:
 		c.unchecked(SeverityWarning, "the source's time zone", err)
 	case !zone.IsUTC():
-		c.add(zoneFinding(zone, s.Codec))
+		c.add(zoneFinding(zone, c.sink.Codec))
 	}
 }
 

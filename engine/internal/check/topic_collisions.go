@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // kafkaName is a topic's name as a Kafka cluster compares it.
@@ -24,8 +22,8 @@ type sinkTopic struct {
 
 // topicCollisions reports the topics that Kafka treats as one, within a sink and among the sinks so far.
 // The broker cannot, while neither exists. It returns the topics that it has reported.
-func (c *checker) topicCollisions(ctx context.Context, destination string, s *config.Sink, out sink.Sink, topics []string) (reported []string) {
-	if s.Kafka == nil {
+func (c *sinkCheck) topicCollisions(ctx context.Context, topics []string) (reported []string) {
+	if c.sink.Kafka == nil {
 		return nil
 	}
 	if c.kafkaTopics == nil {
@@ -35,10 +33,10 @@ func (c *checker) topicCollisions(ctx context.Context, destination string, s *co
 	for _, route := range c.listedRoutes() {
 		tables[route.Topic] = append(tables[route.Topic], route)
 	}
-	brokers := strings.Join(slices.Sorted(slices.Values(s.Kafka.Brokers)), ",")
+	brokers := strings.Join(slices.Sorted(slices.Values(c.sink.Kafka.Brokers)), ",")
 	for _, name := range topics {
 		key := kafkaName{brokers, encode.FoldKafkaTopic(name)}
-		topic := sinkTopic{destination + "/" + s.Name, name, tables[name]}
+		topic := sinkTopic{c.Config.Name + "/" + c.sink.Name, name, tables[name]}
 		kept, taken := c.kafkaTopics[key]
 		if !taken {
 			c.kafkaTopics[key] = topic
@@ -47,7 +45,7 @@ func (c *checker) topicCollisions(ctx context.Context, destination string, s *co
 		if kept.name == name {
 			continue
 		}
-		switch counts := partitionCounts(ctx, out, []string{name}); {
+		switch counts := c.partitionCounts(ctx, []string{name}); {
 		case counts == nil: // either may have consumers, so no route is safe to advise
 			topic.tables = nil
 		case counts[name] > 0:

@@ -50,7 +50,9 @@ func TestCollisionsSpareTheExistingTopic(t *testing.T) {
 				schema, table, _ := strings.Cut(topic, ".")
 				c.addTable(TableRoute{Schema: schema, Name: table, Topic: topic}, primaryKey)
 			}
-			c.topicCollisions(t.Context(), c.section, s, brokerWithTopics{partitions: test.existing}, tables)
+			check := newSinkCheck(&c, &config.Destination{Name: c.section}, s)
+			check.broker = brokerWithTopics{partitions: test.existing}
+			check.topicCollisions(t.Context(), tables)
 		}
 		var fixes []string
 		for _, f := range c.findings {

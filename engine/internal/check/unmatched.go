@@ -5,21 +5,19 @@ import (
 	"errors"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
-	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/unmatched"
 )
 
 // unmatchedRules reports the rule or exclusion that would stop a sink, or for nil the destination.
-func (c *checker) unmatchedRules(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector) {
-	protections := factory.Protections(c.cfg, d.Config, s)
+func (c *destinationCheck) unmatchedRules(ctx context.Context, s *config.Sink) {
+	protections := factory.Protections(c.cfg, c.Config, s)
 	if len(protections) == 0 {
 		return
 	}
-	matched, err := d.LoadMatched(ctx)
+	matched, err := c.LoadMatched(ctx)
 	if err == nil {
-		err = unmatched.New(protections, matched, source, nil).Check(ctx)
+		err = unmatched.New(protections, matched, c.source, nil).Check(ctx)
 	}
 	if errors.As(err, new(*unmatched.Stop)) {
 		c.failed(err)

@@ -4,23 +4,21 @@ import (
 	"context"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/bridge/encode"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/engine/internal/keyless"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 )
 
 // usedTopics warns if another tool or pipeline may be writing the topics of a new sink.
-func (c *checker) usedTopics(ctx context.Context, d *config.Destination, p *factory.Publisher, previewer *encode.Previewer, in fillInputs) {
-	isNew := in.saved == nil && !c.stateUnknown
-	if !isNew || p.Config.AllowUsedTopics || c.sectionFailed() {
+func (c *sinkCheck) usedTopics(ctx context.Context) {
+	isNew := c.saved == nil && !c.stateUnknown
+	if !isNew || c.sink.AllowUsedTopics || c.sectionFailed() {
 		return
 	}
-	used, err := factory.FindUsedTopic(ctx, p.Sink, firstTopics(c.listedRoutes()))
+	used, err := factory.FindUsedTopic(ctx, c.out, firstTopics(c.listedRoutes()))
 	f := Finding{Severity: SeverityWarning, Message: "topic " + used + " has another tool's messages"}
 	switch {
-	case used != "" && d.StartsWithSnapshot(p.Config):
+	case used != "" && c.Config.StartsWithSnapshot(c.sink):
 		f.Message += ", so the first start will stop before its snapshot"
 		f.Fix = factory.UsedTopicFix
 		c.add(f)
@@ -30,16 +28,16 @@ func (c *checker) usedTopics(ctx context.Context, d *config.Destination, p *fact
 		c.add(f)
 	case err != nil && ctx.Err() == nil: // the step reports that
 		c.unchecked(SeverityWarning, "whether another tool writes the topics", err)
-	case p.Config.Mirror:
-		c.overwrittenKeys(ctx, p, previewer, in)
+	case c.sink.Mirror:
+		c.overwrittenKeys(ctx)
 	}
 }
 
 // overwrittenKeys warns if the topics of a new mirror have the messages of another sink.
-func (c *checker) overwrittenKeys(ctx context.Context, p *factory.Publisher, previewer *encode.Previewer, in fillInputs) {
-	hasUniqueKeys := func(r TableRoute) bool { return keyless.Place(ctx, previewer, in.nameOf(r)).KeyField != "" }
+func (c *sinkCheck) overwrittenKeys(ctx context.Context) {
+	hasUniqueKeys := func(r TableRoute) bool { return keyless.Place(ctx, c.previewer, c.nameOf(r)).KeyField != "" }
 	topics := firstTopics(slices.DeleteFunc(c.listedRoutes(), hasUniqueKeys))
-	states, _ := ownership.InspectTopics(ctx, factory.Ownership(p.Sink), topics) // readPermission reports an error
+	states, _ := ownership.InspectTopics(ctx, factory.Ownership(c.out), topics) // readPermission reports an error
 	used := slices.DeleteFunc(topics, func(topic string) bool { return !states[topic].HasMessages() })
 	if len(used) > 0 {
 		c.warn("topics of this new mirror already have messages, and it will overwrite those with the same keys: "+listNames(used),

@@ -106,7 +106,7 @@ func (e Edit) affectedTables(ctx context.Context, tables []connector.CapturedTab
 	if err != nil && !errors.Is(err, meta.ErrDamaged) {
 		return nil, err
 	}
-	after, err := factory.NewPreviewer(e.Global, d, s, bridge.AutoKeys, func(string) int32 { return 0 })
+	after, err := factory.NewPreviewer(e.Global, d, s, bridge.AutoKeys, nil)
 	if err != nil {
 		return nil, err
 	}

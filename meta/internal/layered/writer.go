@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/lists"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/internal/manifest"
 	"github.com/binlogmq/binlogmq/meta/internal/patch"
@@ -181,9 +182,7 @@ func (w *writer) delete(ctx context.Context, at *location) error {
 }
 
 func (w *writer) notePart(name string) {
-	if !slices.Contains(w.parts, name) {
-		w.parts = append(w.parts, name)
-	}
+	w.parts = lists.AppendNew(w.parts, name)
 }
 
 // search finds the parts that earlier leases have left. After a failure, the next call retries.
