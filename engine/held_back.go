@@ -39,7 +39,7 @@ func (c *completion) reportHeldBack() error {
 	}
 	for _, r := range c.sinks {
 		w := state.NewDescriber(p.engine.cfg.Path(), c.settings.Destination, r.cfg.Name)
-		if err := errors.Join(p.Drifts.HeldBackErrors(w, r.cfg.Name, nil)...); err != nil {
+		if err := errors.Join(p.Drifts.HeldBackErrors(w, r.cfg.Name, nil, false)...); err != nil {
 			c.problems = append(c.problems, err)
 		}
 	}

@@ -26,6 +26,7 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 	if s.AutoRepair != nil && live.err == nil {
 		opts.AfterScan = cascades.afterScan
 	}
+	var caseless bool
 	// The verifier limits each access to the store, not the whole run.
 	_, err := o.inspect(ctx, func(bounded context.Context, store state.Store) (err error) {
 		if opts.Drift, err = state.LoadDrift(bounded, store, d.Name); err != nil && !errors.Is(err, meta.ErrDamaged) {
@@ -54,6 +55,7 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 			results = append(results, r)
 			show(r)
 		})
+		caseless = v.Caseless()
 		if failed == nil {
 			for _, table := range v.Dropped() {
 				o.Log.Warn("dropped table not verified; its keys may remain", "sink", s.Name, "table", table, "hint", errcode.Command("recover", o.Config.Path()))
@@ -76,7 +78,8 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 	if opts.Drift != nil && ctx.Err() == nil && len(opts.Key) == 0 {
 		o.reportResults(ctx, d, s, live, verdicts(s, results, err == nil, len(opts.Tables) == 0), opts.Drift)
 		// They come last, because they say nothing about the tables that were compared.
-		for _, problem := range opts.Drift.HeldBackErrors(state.NewDescriber(o.Config.Path(), d, s.Name), s.Name, factory.MatchTables(opts.Tables)) {
+		describer := state.NewDescriber(o.Config.Path(), d, s.Name)
+		for _, problem := range opts.Drift.HeldBackErrors(describer, s.Name, factory.MatchTables(opts.Tables), caseless) {
 			results = append(results, &verify.Result{Destination: d.Name, Sink: s.Name, Err: problem})
 			show(results[len(results)-1])
 		}

@@ -149,10 +149,11 @@ func (r *DriftRecorder) FindRows(ctx context.Context, withRows func(context.Cont
 }
 
 // HeldBackErrors returns an error for each original whose held-back tables have rows. selected may be nil.
-func (l *DriftLog) HeldBackErrors(w drift.Describer, sink string, selected func(tablename.Ref) bool) (errs []error) {
+// caseless says that the source ignores case in names, which the records do not store.
+func (l *DriftLog) HeldBackErrors(w drift.Describer, sink string, selected func(tablename.Ref) bool, caseless bool) (errs []error) {
 	var records []admin.Drift
 	for _, h := range l.HeldBack(sink) {
-		if h.HasRows && (selected == nil || selected(tablename.Ref{Name: h.TableName()})) {
+		if h.HasRows && (selected == nil || selected(h.TableName().WithCaseless(caseless))) {
 			records = append(records, w.HeldBack(h))
 		}
 	}

@@ -104,6 +104,9 @@ func (v *Verifier) Close() {
 // Observer returns the Observer of the sink.
 func (v *Verifier) Observer() Observer { return Observer{v.env} }
 
+// Caseless reports whether the source ignores case in table names. It is false until a comparison has listed the tables.
+func (v *Verifier) Caseless() bool { return v.env.listing != nil && v.env.listing.caseless }
+
 // Ping asks the source, the state store and the broker for metadata.
 func (v *Verifier) Ping(ctx context.Context) error {
 	s := v.env
