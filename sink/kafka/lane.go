@@ -96,6 +96,7 @@ type lane struct {
 	stored messageSeq
 
 	confirmedUpTo int64 // the number after the newest confirmed message
+	confirmedEnd  int64 // the offset after it
 }
 
 // producerBatch is a run of messages with consecutive numbers. It keeps its messages and

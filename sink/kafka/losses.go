@@ -41,6 +41,7 @@ func (l *lane) noteConfirmed(bt *producerBatch, a *wire.ProduceResult) {
 		return
 	}
 	l.confirmedUpTo = bt.first + int64(len(bt.entries))
+	l.confirmedEnd = a.Offset + int64(len(bt.entries))
 	switch {
 	case l.seq != nil: // lane.confirm has compared the offset
 	case a.Offset >= s.confirmations.End(l.t.name, l.partition):
@@ -84,7 +85,10 @@ func (e *sequenceGap) Unwrap() error { return e.error }
 // markGap returns the error that a response ends the session with, as a *sequenceGap if it is one. Caller holds mu.
 func (l *lane) markGap(bt *producerBatch, code int16, err error) error {
 	followsConfirmed := bt.first > 0 && bt.first == l.confirmedUpTo
-	if l.ses.txn != nil && code == wire.CodeOutOfOrder && followsConfirmed {
+	isGap := l.ses.txn != nil && code == wire.CodeOutOfOrder && followsConfirmed
+	// checkEnds lowers the end once it has reported the loss. Another report would outdate the repair.
+	reported := l.ses.s.confirmations.End(l.t.name, l.partition) < l.confirmedEnd
+	if isGap && !reported {
 		return &sequenceGap{err, l.t.name}
 	}
 	return err

@@ -130,11 +130,8 @@ func TestLossIsReportedBeforeTheNextMessageIsDone(t *testing.T) {
 	})
 }
 
-// Markers can fill the lost offsets, so the refused sequence must be enough.
-func TestTransactionalSequenceGapIsALoss(t *testing.T) {
-	c := newLossyCluster(t)
-	d := newDriver(t, c.options(Transactional), "shop")
-	d.publish(10)
+// refuseSequences answers each batch for shop as a leader does that lacks the one before it.
+func (c *lossyCluster) refuseSequences() {
 	c.ControlKey(int16(kmsg.Produce), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		response := request.ResponseKind().(*kmsg.ProduceResponse)
@@ -147,6 +144,29 @@ func TestTransactionalSequenceGapIsALoss(t *testing.T) {
 		}
 		return response, nil, true
 	})
+}
+
+// Markers can fill the lost offsets, so the refused sequence must be enough.
+func TestTransactionalSequenceGapIsALoss(t *testing.T) {
+	c := newLossyCluster(t)
+	d := newDriver(t, c.options(Transactional), "shop")
+	d.publish(10)
+	c.refuseSequences()
+	if err := d.send(1, 0); err == nil {
+		t.Fatal("the message was confirmed")
+	}
+	c.expectReports("after the refusal", 1)
+}
+
+// The first batch after a quiet loss is usually that of its repair, which a second report would outdate.
+func TestReportedLossIsNotReportedAgainAtItsGap(t *testing.T) {
+	c := newLossyCluster(t)
+	d := newDriver(t, c.options(Transactional), "shop")
+	d.publish(10)
+	c.lose()
+	d.s.checkEnds(t.Context())
+	c.expectReports("in the quiet topic", 1)
+	c.refuseSequences()
 	if err := d.send(1, 0); err == nil {
 		t.Fatal("the message was confirmed")
 	}
