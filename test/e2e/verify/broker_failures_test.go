@@ -88,8 +88,12 @@ func TestAnyKafkaBrokerMayFail(t *testing.T) {
 	deliveries := []string{"sequenced", "transactional", "at_least_once"}
 	var sinks []string
 	for _, delivery := range deliveries {
-		sinks = append(sinks, fmt.Sprintf(`{name: %[1]s, topic: "%[1]s.{table}", codec: flat, kafka: {brokers: %[2]q, delivery: %[1]s}, %[3]s}`,
-			delivery, kafka.Bootstrap[0], unauditedMirror))
+		tables := "$DB.*"
+		if delivery == "at_least_once" { // its repairs delete nothing, so it cannot follow cascades
+			tables = "$DB.ledger"
+		}
+		sinks = append(sinks, fmt.Sprintf(`{name: %[1]s, topic: "%[1]s.{table}", tables: [%[2]q], codec: flat, kafka: {brokers: %[3]q, delivery: %[1]s}, %[4]s}`,
+			delivery, tables, kafka.Bootstrap[0], unauditedMirror))
 	}
 	p.start("snapshot", sinks...)
 	p.awaitProofs()
@@ -136,8 +140,11 @@ func TestAnyPulsarBrokerMayFail(t *testing.T) {
 	first := cluster.Brokers[0].AdminURL
 	both := first + "," + strings.TrimPrefix(cluster.Brokers[1].AdminURL, "http://")
 	p := newLedgerPipeline(t)
-	const sink = `{name: %[1]s, topic: "%[1]s.{table}", tables: [%[2]q], codec: flat, pulsar: {url: %[3]q, admin_url: %[4]q}, ` + unauditedMirror + "}"
-	sinks := []string{fmt.Sprintf(sink, "both", "$DB.*", cluster.URL, both), fmt.Sprintf(sink, "one", "$DB.ledger", cluster.URL, first)}
+	const sink = `{name: %[1]s, topic: "%[1]s.{table}", tables: [%[2]q], codec: flat, pulsar: {url: %[3]q, admin_url: %[4]q}, %[5]s}`
+	sinks := []string{
+		fmt.Sprintf(sink, "both", "$DB.*", cluster.URL, both, unauditedMirror),
+		fmt.Sprintf(sink, "one", "$DB.ledger", cluster.URL, first, unauditedMirror),
+	}
 	p.start("snapshot", sinks...)
 	p.awaitProofs()
 	stop := p.writeLedger()

@@ -107,11 +107,14 @@ func TestTopicGroupsSetPartitions(t *testing.T) {
 		}
 		p.start("snapshot", sink)
 		p.child.Stop()
-		p.configure("snapshot", strings.Replace(sink, topics, "topics: {partitions: 9}", 1))
+		keeps := "keeps its partition count of %d"
 		if name == "p" {
-			p.checkSays("keeps its 5 partitions", "keeps its 2 partitions")
-		} else {
-			p.checkSays("keeps its partition count of 5", "keeps its partition count of 2")
+			keeps = "keeps its %d partitions"
+		}
+		// check describes only the first topic that has fewer partitions than the file.
+		for configured, existing := range map[int]int{3: 2, 9: 5} {
+			p.configure("snapshot", strings.Replace(sink, topics, fmt.Sprintf("topics: {partitions: %d}", configured), 1))
+			p.checkSays(fmt.Sprintf(keeps, existing))
 		}
 	})
 }
