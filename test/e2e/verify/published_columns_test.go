@@ -120,3 +120,39 @@ func (p *pipeline) expectDeletesShowLastValues(topic string, want int) {
 		p.t.Errorf("got %d deletes, want %d", deletes, want)
 	}
 }
+
+// The sink stops inside a transaction of which it has published some rows. The error's advice must get it past that row.
+func TestFailedExpressionCanBeGuarded(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY, n INT NOT NULL)")
+	sink := func(expression string) string {
+		return p.kafka("k", "sequenced", fmt.Sprintf(`codec: flat, columns: [{table: $DB.t, compute: {share: %q}}]`, expression))
+	}
+	p.configure("latest", sink("6000 / (3000 - n)"))
+	p.command(0, "", "run --once")
+	p.exec("SET cte_max_recursion_depth = 4000",
+		"INSERT INTO t WITH RECURSIVE c (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 3001) SELECT n, n FROM c")
+	p.expectText(p.command(1, "", "run --once").stderr, "SINK_COMPUTE_FAILED", "guard the operation")
+
+	p.configure("latest", sink("n != 3000 ? 6000 / (3000 - n) : -1"))
+	p.command(0, "", "run --once")
+	values := p.kafkaValues("$DB.k.t")
+	p.expectText(values, `{"id":2999,"n":2999,"share":6000}`, `{"id":3000,"n":3000,"share":-1}`)
+	if n := strings.Count(values, `"share"`); n != 3001 {
+		t.Errorf("the topic has %d messages for 3001 rows", n)
+	}
+}
+
+func TestPublishedColumnsInAvro(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE parent (id INT PRIMARY KEY)", "INSERT INTO parent VALUES (1), (2)",
+		"CREATE TABLE child (id INT PRIMARY KEY, parent INT, v INT NOT NULL, FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE)",
+		"INSERT INTO child VALUES (1, 1, 4), (2, 2, 8)")
+	avro := fmt.Sprintf("codec: avro, avro: {registry: {url: %q}}, ", testenv.SchemaRegistry(t).URL)
+	p.start("snapshot", p.kafka("k", "sequenced", avro+quickMirror+publishedColumns))
+	p.exec("DELETE FROM parent WHERE id = 1", "ALTER TABLE child CHANGE id cid INT NOT NULL", "UPDATE child SET v = 10")
+	p.awaitProofs()
+	p.expect(0, "--strict", nil)
+	p.expectText(p.command(0, "", "preview --tables $DB.child").stdout, "child_id", "parent_id", "region", "share", "!cid")
+}
