@@ -145,7 +145,7 @@ func (s *Source) checkKey() error {
 	l := &s.Layout
 	identifies := func(unique []string) bool {
 		for _, name := range unique {
-			if !slices.ContainsFunc(l.KeyColumns, func(c *event.Column) bool { return c.Name == name && !c.Nullable }) {
+			if !slices.ContainsFunc(l.KeyColumns, func(c *event.Column) bool { return c.Name == l.KeyNames.Of(name) && !c.Nullable }) {
 				return false
 			}
 		}

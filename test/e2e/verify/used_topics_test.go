@@ -112,7 +112,7 @@ func TestTopicGroupsSetPartitions(t *testing.T) {
 			keeps = "keeps its %d partitions"
 		}
 		// check describes only the first topic that has fewer partitions than the file.
-		for configured, existing := range map[int]int{3: 2, 9: 5} {
+		for configured, existing := range map[int]int{5: 2, 9: 5} {
 			p.configure("snapshot", strings.Replace(sink, topics, fmt.Sprintf("topics: {partitions: %d}", configured), 1))
 			p.checkSays(fmt.Sprintf(keeps, existing))
 		}
