@@ -15,7 +15,7 @@ import (
 
 // notRehearsed is what no rehearsal compares.
 var notRehearsed = []string{"before images", "deletes and tombstones", "headers", "the values of metadata, such as source",
-	"the order of messages", "DDL, heartbeat and transaction topics"}
+	"the spacing within JSON columns", "the order of messages", "DDL, heartbeat and transaction topics"}
 
 func (a *app) rehearse(ctx context.Context, o *operator.Operator, targets []selectedSink, opts verify.Options) error {
 	printer := newVerifyPrinter(a)

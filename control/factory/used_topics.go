@@ -24,8 +24,8 @@ import (
 const inspectedTogether = 100
 
 // UsedTopicFix is the advice for a topic that has another tool's messages.
-const UsedTopicFix = "rehearse the switch with verify --rehearse; then stop that tool, and start at its position, as migrate --offsets does; " +
-	"or add `allow_used_topics: true` to the sink"
+const UsedTopicFix = "to accept that, add `allow_used_topics: true` to the sink; " +
+	"to switch, run verify --rehearse, stop that tool, and start at its position, as migrate --offsets does"
 
 // FindUsedTopic returns the first topic whose latest messages include another tool's. If it finds none,
 // the error names a topic that it could not read. It makes one attempt, and creates nothing.

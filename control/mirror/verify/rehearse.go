@@ -130,11 +130,16 @@ const clockSkew = 2 * time.Second
 // whether the rows that still differ cannot be explained by changes that are not published yet.
 func (r *rehearsal) awaitOldTool(ctx context.Context, topics []*rehearsedTopic) (caughtUp bool, err error) {
 	began := time.Now()
+	// The rounds would otherwise look like one slow read of a topic.
+	report := r.env.opts.Progress
+	defer func() { r.env.opts.Progress = report }()
+	r.env.opts.Progress = func(Progress) {
+		report(Progress{Step: fmt.Sprintf("some rows differ; waiting up to %v (--wait) for the old tool to publish their changes", r.env.opts.Wait)})
+	}
 	backoff := retry.Backoff{Min: 200 * time.Millisecond, Max: 2 * time.Second}
 	for slices.ContainsFunc(topics, func(t *rehearsedTopic) bool { return len(t.waiting) > 0 }) {
 		// The proof needs one more round, because another partition may get an earlier change later.
 		caughtUp = r.lastCommit.After(began.Add(clockSkew))
-		r.env.opts.Progress(Progress{Step: "waiting for the old tool"})
 		if err := backoff.Wait(ctx); err != nil {
 			return false, err
 		}

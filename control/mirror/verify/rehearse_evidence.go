@@ -222,6 +222,8 @@ func (e *evidence) conclude(caughtUp, keepsOldRows bool) *Rehearsal {
 	unverifiable := r.Compared == 0 && e.hasRows
 	publishesNothing := t.Refused() && !e.hasRows && !isOutbox
 	switch {
+	case t.Refused() && !publishesNothing: // verify's fix, such as a new key, would change the messages
+		r.Reason = errcode.Join(errcode.Describe(t.Err).Problem, "compare it with binlogmq preview, and leave it out with --tables")
 	case t.Err != nil && !publishesNothing:
 		r.Reason = errcode.Line(t.Err)
 	case unverifiable && e.noTopic:

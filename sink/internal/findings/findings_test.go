@@ -36,6 +36,6 @@ func TestMerge(t *testing.T) {
 	}, others...)
 	got := Merge(append(found, others...), "topic", func(where string) (string, bool) { return strings.CutPrefix(where, "topic ") })
 	if !slices.Equal(got, want) {
-		t.Errorf("got  %q\nwant %q", got, want)
+		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }
