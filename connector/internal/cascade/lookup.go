@@ -95,11 +95,7 @@ func (g *Graph) unknownDrift(src Source) (all []event.Drift) {
 	if g.failed[allTables] != nil {
 		return []event.Drift{drift}
 	}
-	var roots []tablename.Name
-	for _, n := range sortedNames(g.failed) {
-		roots = append(roots, n)
-	}
-	for _, t := range g.keys.Subtrees(roots) {
+	for _, t := range g.keys.Subtrees(sortedNames(g.failed)) {
 		if src.Captured(t) {
 			drift.Schema, drift.Table = t.Schema, t.Table
 			all = append(all, drift)

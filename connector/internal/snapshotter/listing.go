@@ -88,12 +88,8 @@ func (j *job) includeDenied(ctx context.Context, reader Reader, source *Source, 
 	if len(grants) == 0 {
 		return visible, grants, nil
 	}
-	var listed []tablename.Name
-	for _, n := range visible {
-		listed = append(listed, n)
-	}
 	var hidden []tablename.Name
-	for _, n := range tablefilter.Unlisted(listed, j.Captured.Patterns(), j.request.Tables, slices.Concat(j.request.Scope()...)) {
+	for _, n := range tablefilter.Unlisted(visible, j.Captured.Patterns(), j.request.Tables, slices.Concat(j.request.Scope()...)) {
 		if j.Captured.For(source.Caseless).MatchName(n) && scope.match(n.WithCaseless(source.Caseless)) {
 			hidden = append(hidden, n)
 		}
