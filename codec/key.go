@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
 // KeyValue returns key column k from the after image. It uses the before image
@@ -20,6 +20,7 @@ func KeyValue(r *event.Row, k int) (*event.Value, error) {
 	if k < len(r.Before) && !r.Before[k].IsAbsent() {
 		return &r.Before[k], nil
 	}
-	return nil, errcode.Errorf("key column %q is missing from the row images", r.Table.Columns[k].Name).
-		WithFix("set binlog_row_image=FULL on the server, or choose another key")
+	name := r.Table.Columns[k].Name
+	return nil, &generated.MissingError{Column: name, Err: fmt.Errorf("key column %q is missing from the row images", name),
+		Fix: "set binlog_row_image=FULL on the server, or choose another key"}
 }

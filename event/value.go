@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
 // Value is one column of a row image: the logged bytes and their column. It can
@@ -206,7 +207,8 @@ func (v *Value) noValue() error {
 	case v.state == stateNull:
 		return v.wrap(errors.New("the value is NULL"))
 	}
-	return v.wrap(errors.New("the value is not in the row image; set binlog_row_image=FULL on the server where it is needed"))
+	return v.wrap(&generated.MissingError{Column: v.col.Name,
+		Problem: "the value is not in the row image; set binlog_row_image=FULL on the server where it is needed"})
 }
 
 func (v *Value) wrap(err error) error {

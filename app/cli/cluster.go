@@ -56,7 +56,7 @@ func (r *recoverRun) silentOwners(ctx context.Context) map[string]error {
 	report, _ := r.operator.Status(ctx) // the listing reports an error
 	for _, d := range report.Destinations {
 		if errcode.Parse(d.Error).Code == errcode.ClusterNodeUnreachable {
-			silent[d.Name] = fmt.Errorf("destination %s: %s", d.Name, withoutControls(d.Error))
+			silent[d.Name] = fmt.Errorf("destination %s: %w", d.Name, errcode.Received(withoutControls(d.Error)))
 		}
 	}
 	return silent

@@ -72,16 +72,12 @@ func (a *app) migrate(ctx context.Context, in migrate.Input, paths []string, off
 		}
 		in.Offsets = &f
 	}
+	in.CommandLine = migrateCommandLine(in, paths, offsets)
 	result, err := migrate.Translate(in)
 	printMigrationReport(a.errs, result)
 	if code := errcode.Of(err); code == errcode.MigrateUnreadable || code == errcode.ConfigFileTooLarge {
 		return configError{err}
 	} else if err != nil {
-		// The advice ends with the flag, so complete it to a command.
-		m := errcode.Flatten(err)
-		if advice, flag, found := strings.Cut(m.Fix, "with: --ignore "); found {
-			return m.WithFixf("%swith: %s --ignore %s", advice, migrateCommandLine(in, paths, offsets), flag)
-		}
 		return err
 	}
 	_, err = a.out.Write(result.Config)

@@ -15,21 +15,26 @@ import (
 // proseWidth is the length of a line of an error on a terminal. Commands are never wrapped.
 const proseWidth = 100
 
-// writeProblem shows an error on a terminal: a heading with the code, the problem, and the fix.
+// writeProblem is writeMessage for the text of a saved failure, or from the running process.
 func writeProblem(w io.Writer, indent, heading, text string) {
-	m := errcode.Parse(withoutControls(text))
+	writeMessage(w, indent, heading, errcode.Parse(withoutControls(text)))
+}
+
+// writeMessage shows an error on a terminal: a heading with the code, the problem, and the fix.
+func writeMessage(w io.Writer, indent, heading string, m *errcode.Message) {
 	if m.Code != "" {
 		heading += " " + m.Code.Tag()
 	}
 	fmt.Fprintln(w, indent+withoutControls(heading))
 	indent += "  "
-	writeWrapped(w, indent, m.Problem)
+	writeWrapped(w, indent, withoutControls(m.Problem))
+	fix := "Fix: " + withoutControls(m.Fix)
 	switch {
 	case m.Command != "":
-		writeProse(w, indent, "Fix: "+m.Fix+" (recommended):")
-		fmt.Fprintln(w, indent+"  "+m.Command)
+		writeProse(w, indent, fix+" (recommended):")
+		fmt.Fprintln(w, indent+"  "+withoutControls(m.Command))
 	case m.Fix != "":
-		writeProse(w, indent, "Fix: "+m.Fix)
+		writeProse(w, indent, fix)
 	}
 }
 
@@ -77,18 +82,18 @@ func (a *app) printError(err error) {
 		fmt.Fprintf(a.errs, "binlogmq: %v\n", err)
 		return
 	}
-	writeErrors(a.errs, "binlogmq: failed", err.Error())
+	writeErrors(a.errs, "binlogmq: failed", err)
 }
 
 // writeErrors shows joined errors, which have a line each.
-func writeErrors(w io.Writer, heading, text string) {
-	for i, line := range strings.Split(text, "\n") {
-		if i == 0 || errcode.Parse(line).Code != "" {
-			writeProblem(w, "", heading, line)
-		} else if m := errcode.Parse(line); m.Fix != "" {
-			writeProblem(w, "", "", line)
+func writeErrors(w io.Writer, heading string, err error) {
+	for i, m := range errcode.Lines(err) {
+		if i == 0 || m.Code != "" {
+			writeMessage(w, "", heading, m)
+		} else if m.Fix != "" {
+			writeMessage(w, "", "", m)
 		} else {
-			fmt.Fprintln(w, "  "+withoutControls(line))
+			fmt.Fprintln(w, "  "+withoutControls(m.Problem))
 		}
 	}
 }

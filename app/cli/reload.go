@@ -133,7 +133,7 @@ func (a *app) printRefusal(err error, answer string) {
 		if summary, causes, found := strings.Cut(text, ":\n"); found {
 			text = causes + "\n" + summary
 		}
-		writeErrors(a.errs, "reload: refused", strings.Replace(text, "\n"+errcode.ControlCheckFailed.Tag()+" ", "\n", 1))
+		writeErrors(a.errs, "reload: refused", errcode.Received(strings.Replace(text, "\n"+errcode.ControlCheckFailed.Tag()+" ", "\n", 1)))
 	} else {
 		a.printError(err)
 	}

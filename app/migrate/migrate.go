@@ -32,6 +32,7 @@ type Input struct {
 	Brokers         string   // overrides the Kafka brokers
 	DebeziumVersion string   // MAJOR.MINOR; inferred if empty
 	Widen           bool     // approximate regular expressions with wider wildcards
+	CommandLine     string   // without --ignore and secrets, for a fix that repeats it
 }
 
 // Status is the outcome for one option.
@@ -108,7 +109,8 @@ func Translate(in Input) (Result, error) {
 		_, err = config.Parse(text, t.exampleValue)
 	}
 	if err != nil {
-		problem := unprintedLocation.ReplaceAllString(err.Error(), "")
+		problem := errcode.Quote(err)
+		problem.Problem = unprintedLocation.ReplaceAllString(err.Error(), "")
 		return t.result, errcode.MigrateUnsupported.Errorf("the translated configuration is invalid: %s", problem).WithFix("correct the original option with --set")
 	}
 	t.result.Config = text
@@ -142,7 +144,7 @@ func (t *translator) refusal() error {
 	case hiding != nil:
 		advice += ". Without " + strings.Join(hiding, " or ") + ", hidden tables or columns could be published"
 	case !essential:
-		advice += ", or accept different messages with: --ignore " + errcode.ShellWord(strings.Join(slices.Concat(t.in.Ignore, fatal), ","))
+		advice += ", or accept different messages with: " + t.in.CommandLine + " --ignore " + errcode.ShellWord(strings.Join(slices.Concat(t.in.Ignore, fatal), ","))
 	}
 	return errcode.MigrateUnsupported.Errorf("cannot migrate %s", strings.Join(fatal, ", ")).WithFix(advice)
 }

@@ -228,6 +228,9 @@ func (r *Rejection) Error() string {
 	return fmt.Sprintf("%s rejected the request (HTTP %d): %s", r.URL, r.Status, r.Answer)
 }
 
+// Unwrap returns the answer as an error.
+func (r *Rejection) Unwrap() error { return errcode.Received(r.Answer) }
+
 // send posts request as JSON, or sends a GET if it is nil.
 func (o *Operator) send(ctx context.Context, path, token string, request any) (status int, body []byte, err error) {
 	base := o.adminURL()

@@ -53,7 +53,7 @@ func (o *Operator) mirrorStatus(ctx context.Context, destination, sink string) (
 func (m *mirrorStatus) behind(at time.Time) error {
 	switch problem := cmp.Or(m.destination.Error, m.sink.Error); {
 	case problem != "":
-		return errors.New(problem)
+		return errcode.Received(problem)
 	case m.sink.State != bridge.Running.String():
 		return errors.New("the sink is " + m.sink.State)
 	case m.sink.Replaying, m.destination.ReadUpTo.Before(at):
@@ -80,7 +80,7 @@ func (o *Operator) repairNotices(ctx context.Context, d *config.Destination, r r
 	for _, source := range sources {
 		switch t, known := tables[source.String()]; {
 		case t.Awaits == drift.AwaitsOperator:
-			notices = append(notices, blockedCopy(t))
+			notices = append(notices, blockedCopy(t).Error())
 		case t.Awaits == drift.AwaitsRepair, !known:
 			awaiting = append(awaiting, source.String())
 		}
@@ -95,8 +95,8 @@ func (o *Operator) repairNotices(ctx context.Context, d *config.Destination, r r
 	return notices
 }
 
-func blockedCopy(t admin.TableState) string {
-	return errcode.Join(fmt.Sprintf("the copy of %s is incomplete until its topic is repaired (%s): %s", t.Table, t.State, t.Reason), t.Fix)
+func blockedCopy(t admin.TableState) error {
+	return errcode.Errorf("the copy of %s is incomplete until its topic is repaired (%s): %s", t.Table, t.State, t.Reason).WithFix(t.Fix)
 }
 
 // savedTableStates returns nil if there is no readable state of the mirror.

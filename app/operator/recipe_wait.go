@@ -118,7 +118,7 @@ func (w *repairWait) checkTables(m *mirrorStatus) (final bool, err error) {
 		switch t, known := m.tables[name]; {
 		case w.repaired[name]:
 		case t.Awaits == drift.AwaitsOperator:
-			blocked = append(blocked, errcode.CLICopyIncomplete.New(blockedCopy(t)))
+			blocked = append(blocked, errcode.CLICopyIncomplete.Wrap(blockedCopy(t)))
 		case known && t.Awaits == "", t.RepairedUpTo.After(w.cutoff):
 			w.repaired[name] = true
 		default:

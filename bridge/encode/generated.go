@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
@@ -49,28 +47,22 @@ func isBlob(c *event.Column) bool {
 	return c.Class == event.ClassText || c.Class == event.ClassBlob || c.Class == event.ClassGeometry
 }
 
-// explainGenerated corrects a stop that advises binlog_row_image for a generated column. Codecs,
-// keys and rules each have such an error, which quotes the column's name.
+// explainGenerated corrects a stop that advises binlog_row_image for a generated column.
 func explainGenerated(err error, e *event.Event) {
-	stop, ok := errors.AsType[*StopError](err)
-	if !ok {
-		return
-	}
-	cause := errcode.Describe(stop.Err)
-	text := cause.Problem + cause.Fix + stop.Fix
-	if !strings.Contains(text, "binlog_row_image") {
+	stop, _ := errors.AsType[*StopError](err)
+	missing, _ := errors.AsType[*generated.MissingError](err)
+	if stop == nil || missing == nil {
 		return
 	}
 	for i := range e.Table.Columns {
-		name := strconv.Quote(e.Table.Columns[i].Name)
-		if !isGenerated(e, i) || !strings.Contains(text, "column "+name) {
+		if e.Table.Columns[i].Name != missing.Column || !isGenerated(e, i) {
 			continue
 		}
 		stop.Code = errcode.Of(stop)
-		stop.Err = fmt.Errorf("column %s is not in the row image: %s", name, generated.Cause)
+		stop.Err = fmt.Errorf("column %q is not in the row image: %s", missing.Column, generated.Cause)
 		stop.Fix = generated.Exclude
-		if _, alternative, found := strings.Cut(text, "for this row, "); found {
-			stop.Fix += "; if a key or rule needs the value, " + alternative
+		if missing.Alternative != "" {
+			stop.Fix += "; if a key or rule needs the value, " + missing.Alternative
 		}
 		return
 	}

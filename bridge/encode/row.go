@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -134,8 +135,10 @@ func (x *Writer) keyChanged(r *event.Row, p *plan) (bool, error) {
 			continue
 		}
 		if r.Before[i].IsAbsent() {
-			return false, stopAt(errcode.SinkRowImageIncomplete, r.Event, fmt.Errorf("the before image lacks key column %q", r.Table.Columns[i].Name),
-				"write with binlog_row_image=FULL, in all sessions; for this row, use key: primary_key for the table")
+			missing := &generated.MissingError{Column: r.Table.Columns[i].Name, Alternative: "use key: primary_key for the table"}
+			missing.Err = fmt.Errorf("the before image lacks key column %q", missing.Column)
+			return false, stopAt(errcode.SinkRowImageIncomplete, r.Event, missing,
+				"write with binlog_row_image=FULL, in all sessions; for this row, "+missing.Alternative)
 		}
 		changed = changed || !r.After[i].Equal(r.Before[i])
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -292,6 +293,7 @@ func missingFromImage(e *entry, field string, c *event.Column) error {
 	if c.Virtual == event.VirtualUnsaved {
 		return unsavedColumn(e.locate(field), c)
 	}
-	return errcode.SinkRowImageIncomplete.Errorf("%s: the row image lacks column %q", e.locate(field), c.Name).
-		WithFix("set binlog_row_image = FULL on the source; for this row, remove the rule")
+	return &generated.MissingError{Column: c.Name, Alternative: "remove the rule",
+		Err: errcode.SinkRowImageIncomplete.Errorf("%s: the row image lacks column %q", e.locate(field), c.Name).
+			WithFix("set binlog_row_image = FULL on the source; for this row, remove the rule")}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/envelope"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
 // The functions in this file write fields in the order of the schemas in plan.go.
@@ -203,5 +204,6 @@ func (c *Codec) appendAvroAbsent(dst []byte, v *event.Value, col *column) ([]byt
 		return append(dst, avro.Null), nil
 	}
 	// I3: readers would take the value for NULL.
-	return nil, fmt.Errorf("column %q is not in the row image: set binlog_row_image=FULL on the server, or exclude the column", v.Column().Name)
+	return nil, &generated.MissingError{Column: v.Column().Name,
+		Err: fmt.Errorf("column %q is not in the row image: set binlog_row_image=FULL on the server, or exclude the column", v.Column().Name)}
 }

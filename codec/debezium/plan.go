@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsonwrite"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
@@ -232,7 +233,8 @@ func (c *Codec) newMember(col *column) jsonvalue.Member {
 		m.Absent = func(dst []byte, _ *event.Value) ([]byte, error) { return append(dst, col.absent...), nil }
 	case c.schemas: // I3: with a schema, readers take a missing field for NULL
 		m.Absent = func(_ []byte, v *event.Value) ([]byte, error) {
-			return nil, fmt.Errorf("column %q is not in the row image: set binlog_row_image=FULL on the server, or schemas.enable: false for this sink", v.Column().Name)
+			return nil, &generated.MissingError{Column: v.Column().Name,
+				Err: fmt.Errorf("column %q is not in the row image: set binlog_row_image=FULL on the server, or schemas.enable: false for this sink", v.Column().Name)}
 		}
 	}
 	return m

@@ -10,6 +10,7 @@ import (
 
 	clientlog "github.com/apache/pulsar-client-go/pulsar/log"
 
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/pulsar"
 )
 
@@ -27,36 +28,38 @@ type clientLog struct {
 }
 
 type errorMemory struct {
-	mu   sync.Mutex
-	text string
-	at   time.Time
+	mu  sync.Mutex
+	err error
+	at  time.Time
 }
 
 func newClientLog(l *slog.Logger) *clientLog { return &clientLog{log: l, memory: &errorMemory{}} }
 
 // LastError returns the last warning, if it is recent.
-func (l *clientLog) LastError() string {
+func (l *clientLog) LastError() error {
 	l.memory.mu.Lock()
 	defer l.memory.mu.Unlock()
 	if time.Since(l.memory.at) > lastErrorTTL {
-		return ""
+		return nil
 	}
-	return l.memory.text
+	return l.memory.err
 }
 
-func (l *clientLog) record(warn bool, text string) {
+// record keeps the cause as a value, because a failed login has a code of ours.
+func (l *clientLog) record(warn bool, format string, args ...any) {
+	err := fmt.Errorf(format, args...)
 	if l.err != nil {
-		text += ": " + l.err.Error()
+		err = fmt.Errorf("%w: %w", err, l.err)
 	}
 	if warn {
 		l.memory.mu.Lock()
 		// Do not let follow-up errors hide a permanent rejection.
-		if !pulsar.IsFinalRejection(l.memory.text) || time.Since(l.memory.at) > lastErrorTTL {
-			l.memory.text, l.memory.at = text, time.Now()
+		if !pulsar.IsFinalRejection(errcode.Line(l.memory.err)) || time.Since(l.memory.at) > lastErrorTTL {
+			l.memory.err, l.memory.at = err, time.Now()
 		}
 		l.memory.mu.Unlock()
 	}
-	l.log.Debug("pulsar: client library event", "detail", text)
+	l.log.Debug("pulsar: client library event", "detail", err.Error())
 }
 
 func (l *clientLog) enabled() bool { return l.log.Enabled(context.Background(), slog.LevelDebug) }
@@ -80,24 +83,24 @@ func (l *clientLog) WithFields(f clientlog.Fields) clientlog.Entry { return l.wi
 func (l *clientLog) WithField(string, any) clientlog.Entry         { return l }
 func (l *clientLog) Debug(...any)                                  {}
 func (l *clientLog) Debugf(string, ...any)                         {}
-func (l *clientLog) Warn(args ...any)                              { l.record(true, fmt.Sprint(args...)) }
+func (l *clientLog) Warn(args ...any)                              { l.record(true, "%s", fmt.Sprint(args...)) }
 func (l *clientLog) Warnf(format string, args ...any) {
-	l.record(true, fmt.Sprintf(format, args...))
+	l.record(true, format, args...)
 }
-func (l *clientLog) Error(args ...any) { l.record(true, fmt.Sprint(args...)) }
+func (l *clientLog) Error(args ...any) { l.record(true, "%s", fmt.Sprint(args...)) }
 func (l *clientLog) Errorf(format string, args ...any) {
-	l.record(true, fmt.Sprintf(format, args...))
+	l.record(true, format, args...)
 }
 func (l *clientLog) WithError(err error) clientlog.Entry { return &clientLog{l.log, l.memory, err} }
 
 func (l *clientLog) Info(args ...any) {
 	if l.enabled() {
-		l.record(false, strings.TrimSpace(fmt.Sprint(args...)))
+		l.record(false, "%s", strings.TrimSpace(fmt.Sprint(args...)))
 	}
 }
 
 func (l *clientLog) Infof(format string, args ...any) {
 	if l.enabled() {
-		l.record(false, fmt.Sprintf(format, args...))
+		l.record(false, format, args...)
 	}
 }

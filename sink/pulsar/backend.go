@@ -42,8 +42,8 @@ type backend interface {
 	// not delete the topic as inactive.
 	keepTestTopic(ctx context.Context, topic string)
 
-	// lastError returns the most recent background error, or "".
-	lastError() string
+	// lastError returns the most recent background error, or nil.
+	lastError() error
 
 	// close frees everything. It may take long and is called once, after all
 	// producers are closed.

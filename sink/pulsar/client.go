@@ -97,7 +97,7 @@ func (c *client) deduplicates(ctx context.Context, topic string) (bool, error) {
 	return call(ctx, &c.wg, func() (bool, error) { return c.c.Deduplicates(ctx, topic) }, nil)
 }
 
-func (c *client) lastError() string { return c.c.LastError() }
+func (c *client) lastError() error { return c.c.LastError() }
 
 func (c *client) close() {
 	c.wg.Wait()
@@ -209,7 +209,7 @@ func (p *clientProducer) awaitRecovery() {
 			<-p.gone
 			return
 		case ctx.Err() == nil:
-			p.c.c.Warn(err) // lets the watchdog report the cause
+			p.c.c.Warnf("%w", err) // lets the watchdog report the cause
 		}
 		if wait.Wait(ctx) != nil {
 			return

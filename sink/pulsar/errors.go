@@ -74,11 +74,11 @@ func readError(where string, err error) error {
 
 // explain adds a code and a fix to a backend error that has none yet. lastError
 // is the backend's most recent error, which often has the real cause.
-func explain(problem string, err error, lastError string) error {
+func explain(problem string, err, lastError error) error {
 	if err == nil || errcode.Of(err) != "" {
 		return err
 	}
-	code, fix := diagnose(err.Error())
+	code, fix := diagnose(err)
 	switch {
 	case wire.Forgotten(err):
 		code, fix = errcode.PulsarDeduplicationLost, "the sink reads the topic to recover; if this repeats, run binlogmq check"
@@ -86,7 +86,7 @@ func explain(problem string, err error, lastError string) error {
 		code, fix = errcode.PulsarSequenceGap, gapFix
 	case code == "", code == errcode.PulsarUnreachable:
 		// pulsar-client-go reports a failed login as a connection error.
-		code, fix = diagnose(err.Error() + lastErrorSuffix(lastError))
+		code, fix = diagnose(errors.Join(err, lastError))
 	}
 	if code == "" {
 		code, fix = errcode.PulsarRequestFailed, "check the broker's log"
@@ -96,15 +96,16 @@ func explain(problem string, err error, lastError string) error {
 
 // diagnose returns the code and fix for a known error, or empty strings. It
 // matches text because pulsar-client-go exposes many errors in no other form.
-func diagnose(text string) (errcode.Code, string) {
+func diagnose(err error) (errcode.Code, string) {
+	text := errcode.Line(err)
 	has := func(parts ...string) bool {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 	}
-	switch {
-	case has(errcode.ConfigOAuth.Tag()):
-		return errcode.ConfigOAuth, "check pulsar.oauth"
-	case has(errcode.ConfigSecretFile.Tag()):
-		return errcode.ConfigSecretFile, "restore the file"
+	switch code := errcode.Of(err); {
+	case code == errcode.ConfigOAuth:
+		return code, "check pulsar.oauth"
+	case code == errcode.ConfigSecretFile:
+		return code, "restore the file"
 	case has("existing shared producers"):
 		return errcode.PulsarFenced, "the topic is held by another producer; stop it, unless it is a replicator: " + replicationFix
 	case isFenced(text):
@@ -129,11 +130,11 @@ func diagnose(text string) (errcode.Code, string) {
 	return "", ""
 }
 
-func lastErrorSuffix(text string) string {
-	if text == "" {
+func lastErrorSuffix(err error) string {
+	if err == nil {
 		return ""
 	}
-	return " (last error: " + text + ")"
+	return " (last error: " + err.Error() + ")"
 }
 
 // describe identifies a message. It omits the key, which is row data.

@@ -168,10 +168,13 @@ func (b fakeBackend) deduplicates(context.Context, string) (bool, error) {
 	return !b.c.dedupOff, b.c.unreachable
 }
 
-func (b fakeBackend) lastError() string {
+func (b fakeBackend) lastError() error {
 	b.c.mu.Lock()
 	defer b.c.mu.Unlock()
-	return b.c.said
+	if b.c.said == "" {
+		return nil
+	}
+	return errors.New(b.c.said)
 }
 
 func (b fakeBackend) close() {}

@@ -105,7 +105,7 @@ func (n *session) probeBroker() {
 		}
 		failures, delay = failures+1, probeRetry
 		if failures >= probeFailures && n.ctx.Err() == nil {
-			s.setHealth(probeKey{n}, explain("the cluster is unavailable at "+s.opt.URL, flat{err}, ""))
+			s.setHealth(probeKey{n}, explain("the cluster is unavailable at "+s.opt.URL, flat{err}, nil))
 		}
 	}
 }

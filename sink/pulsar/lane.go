@@ -242,11 +242,11 @@ func (l *lane) receipt(id int64, duplicate bool, err error) {
 			// Only a message resets a failed session, and the refill waits for a healthy sink.
 			l.s.begin(func() {
 				if !l.sleep() {
-					l.s.fail(explain(problem, err, ""))
+					l.s.fail(explain(problem, err, nil))
 				}
 			})
 		default:
-			l.s.fail(l.s.sink.explainQuota(l.where, explain(problem, err, "")))
+			l.s.fail(l.s.sink.explainQuota(l.where, explain(problem, err, nil)))
 		}
 		return
 	}

@@ -44,9 +44,10 @@ type LibraryClient interface {
 	// Deduplicates sends a test message twice, and reports whether the broker dropped the second.
 	Deduplicates(ctx context.Context, topic string) (bool, error)
 
-	// Warn adds to the library's log, and LastError returns a recent warning from there, or "".
-	Warn(...any)
-	LastError() string
+	// Warnf adds to the library's log, and LastError returns a recent warning from there, or nil.
+	// The format is that of fmt.Errorf.
+	Warnf(string, ...any)
+	LastError() error
 
 	Close()
 }

@@ -92,5 +92,5 @@ func markerError(name topicName, err error) error {
 	if wire.Forbidden(err) || isMissing(err) {
 		return fmt.Errorf("%w: topic %s must exist and allow producing, consuming and a durable subscription: %w", sink.ErrMarkerUnavailable, name.full, err)
 	}
-	return explain("cannot access marker topic "+name.full, err, "")
+	return explain("cannot access marker topic "+name.full, err, nil)
 }

@@ -88,7 +88,7 @@ func (l *lane) tryOpen() error {
 		prod, last, err = n.backend.open(n.ctx, where, l)
 	}
 	if err != nil {
-		if isQuotaFull(err.Error() + n.backend.lastError()) {
+		if isQuotaFull(err.Error() + errcode.Line(n.backend.lastError())) {
 			s.holds.quotaFull(n.ctx, where)
 			s.compactor.quotaFull(where)
 			err = s.explainQuota(where, explain("cannot open topic "+where, err, n.backend.lastError()))

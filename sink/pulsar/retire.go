@@ -43,7 +43,7 @@ func (s *Sink) ListHeld(ctx context.Context, state []byte, topics []string) ([]H
 	for i, name := range sorted {
 		group.Go(func() (err error) {
 			held[i], err = s.holds.inspectTopic(ctx, name)
-			return explain("cannot inspect the held messages of topic "+name.full, err, "")
+			return explain("cannot inspect the held messages of topic "+name.full, err, nil)
 		})
 	}
 	err := group.Wait()
@@ -113,7 +113,7 @@ func (s *Sink) EndHolds(ctx context.Context, held []Held) error {
 			if isMissing(err) {
 				return nil
 			}
-			return explain("cannot delete the subscription "+wire.HoldSubscription+" of topic "+h.Partition, err, "")
+			return explain("cannot delete the subscription "+wire.HoldSubscription+" of topic "+h.Partition, err, nil)
 		})
 	}
 	return group.Wait()

@@ -98,7 +98,7 @@ func (s *Sink) LatestSchema(ctx context.Context, topic string) (sink.Schema, err
 		return sink.Schema{}, err
 	}
 	latest, err := s.marker.client.LatestSchema(ctx, name.full)
-	return latest, explain("cannot read the schema of topic "+topic, err, "")
+	return latest, explain("cannot read the schema of topic "+topic, err, nil)
 }
 
 // CheckSchema implements sink.SchemaStore.
@@ -142,7 +142,7 @@ func (s *Sink) SchemaDefinition(ctx context.Context, topic string, version []byt
 		return "", err
 	}
 	definition, err := s.marker.client.Schema(ctx, name.full, wire.SchemaVersion(version))
-	return definition, explain("cannot read a schema of topic "+topic, err, "")
+	return definition, explain("cannot read a schema of topic "+topic, err, nil)
 }
 
 // schemaRejected explains a rejection. latest is zero if it is unknown.
@@ -208,7 +208,7 @@ func (l *lane) fetchVersion(schema *sink.Schema) bool {
 	}
 	if err != nil {
 		if n.ctx.Err() == nil {
-			n.fail(explain(fmt.Sprintf("cannot get a schema version of topic %s", l.where), err, ""))
+			n.fail(explain(fmt.Sprintf("cannot get a schema version of topic %s", l.where), err, nil))
 		}
 		return false
 	}

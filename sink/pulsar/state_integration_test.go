@@ -239,7 +239,7 @@ func topicTerminated(t *testing.T, k kind) {
 	if k.producer == ProducerClient { // it closes itself, and then fails messages without saying why
 		eventually(t, "the client to notice", func() bool {
 			current, err := s.session()
-			return err == nil && strings.Contains(current.backend.lastError(), "TopicTerminated")
+			return err == nil && strings.Contains(errcode.Line(current.backend.lastError()), "TopicTerminated")
 		})
 	}
 	for _, producerOpen := range []bool{true, false} {

@@ -311,14 +311,23 @@ func TestOwnerIsAsked(t *testing.T) {
 }
 
 func TestExplainPrefersTheLoginFailure(t *testing.T) {
-	if err := explain("cannot open", errors.New("connection error"), "Failed to authenticate"); errcode.Of(err) != errcode.PulsarAccessDenied {
+	if err := explain("cannot open", errors.New("connection error"), errors.New("Failed to authenticate")); errcode.Of(err) != errcode.PulsarAccessDenied {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestExplainTakesTheCodeOfOurOwnLogin(t *testing.T) {
+	for _, code := range []errcode.Code{errcode.ConfigOAuth, errcode.ConfigSecretFile} {
+		last := fmt.Errorf("Failed to load auth credentials: %w", code.New("connection refused"))
+		if err := explain("cannot open", errors.New("connection error"), last); errcode.Of(err) != code {
+			t.Errorf("got %v, want %s", err, code)
+		}
 	}
 }
 
 func TestExplainAddsOneCodeAndFix(t *testing.T) {
 	cause := errors.New("TopicTerminatedError")
-	err := explain("cannot open", explain("cannot test", cause, ""), "")
+	err := explain("cannot open", explain("cannot test", cause, nil), nil)
 	if !errors.Is(err, cause) || errcode.Of(err) != errcode.PulsarTopicTerminated || strings.Count(err.Error(), "fix:") != 1 {
 		t.Errorf("got %q", err)
 	}

@@ -39,7 +39,7 @@ func (n *session) watch() {
 // the lane that has waited longest for a receipt, and the unused open lanes.
 func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 	lanes := n.all()
-	delay, quotaFull := idleDelay(int(n.producers.Load())), isQuotaFull(n.backend.lastError())
+	delay, quotaFull := idleDelay(int(n.producers.Load())), isQuotaFull(errcode.Line(n.backend.lastError()))
 	lowestReceipt, highestID := laneProgress(lanes)
 	for _, l := range lanes {
 		l.mu.Lock()
@@ -134,11 +134,11 @@ func (n *session) checkStall(now time.Time, l *lane) {
 	}
 	n.probeTopic(l.topic)
 	switch alive := n.aliveSince.Load(); {
-	case stalled >= min(timeout, rejectionGrace) && IsFinalRejection(cause):
+	case stalled >= min(timeout, rejectionGrace) && IsFinalRejection(errcode.Line(cause)):
 		if sent > 1 {
 			n.sink.tracker.markSuspect(l.state, e.id) // later messages may be stored
 		}
-		if strings.Contains(cause, "NotAllowedError") {
+		if strings.Contains(cause.Error(), "NotAllowedError") {
 			err = tooLarge(e.id, problem, topicSizeFix)
 		}
 		n.fail(err)

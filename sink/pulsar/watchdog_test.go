@@ -7,7 +7,7 @@ import (
 
 type quietBackend struct{ backend }
 
-func (quietBackend) lastError() string { return "" }
+func (quietBackend) lastError() error { return nil }
 
 func TestLaneBehindABacklogIsNotStalled(t *testing.T) {
 	busy, waiting := &lane{sent: 1, lastID: 100}, &lane{sent: 1, lastID: 50}

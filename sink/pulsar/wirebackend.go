@@ -141,7 +141,7 @@ func (f receiptChan) Receipt(_ int64, _ bool, err error) {
 	}
 }
 
-func (b *wireBackend) lastError() string { return b.wire.Complaint() }
+func (b *wireBackend) lastError() error { return b.wire.Complaint() }
 
 func (b *wireBackend) close() { b.wire.Close() }
 

@@ -8,7 +8,7 @@
 //
 // Wrap and join it like any other error, but with %w: the %v of package fmt keeps only its text. [Of] and
 // [Describe] return the parts again. The text, "[CODE] problem, location; fix: advice", is for
-// output. Only a saved failure and another process deliver errors as text, which [Parse] reads.
+// output. Only a saved failure and another process deliver errors as text, which [Parse] and [Received] read.
 package errcode
 
 import (

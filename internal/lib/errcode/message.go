@@ -2,6 +2,7 @@ package errcode
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -21,8 +22,8 @@ type Message struct {
 	Fix      string
 	Command  string // ends the stop; only a stop has one
 
-	quoted   string // the fix of an error whose text is part of this one's
-	fallback bool   // see Advice
+	quoted   error // its text is part of this one's, but it is no cause
+	fallback bool  // see Advice
 	cure     Cure
 }
 
@@ -34,15 +35,15 @@ func New(problem string) *Message { return &Message{Problem: problem} }
 func Errorf(format string, args ...any) *Message {
 	m := &Message{Err: fmt.Errorf(format, args...)}
 	for _, arg := range args {
-		if err, ok := arg.(error); ok {
-			m.quoted = cmp.Or(m.quoted, Describe(err).Fix)
+		if err, ok := arg.(error); ok && !errors.Is(m.Err, err) {
+			m.quoted = errors.Join(m.quoted, err)
 		}
 	}
 	return m
 }
 
 // Quote returns err on one line and with its fix, but hides its code and its causes.
-func Quote(err error) *Message { return &Message{Problem: Line(err), quoted: Describe(err).Fix} }
+func Quote(err error) *Message { return &Message{Problem: Line(err), quoted: err} }
 
 // New returns an error with this code. Its fix is the code's standard fix, if there is one.
 func (c Code) New(problem string) *Message {
@@ -142,24 +143,43 @@ func Of(err error) Code {
 // fix. Other words that look like a fix, as in a row's key, are part of the problem.
 // So is the code, if a wrapper has put words before it. [Flatten] moves it to Code.
 func Describe(err error) *Message {
-	m := &Message{}
 	if err == nil {
-		return m
+		return &Message{}
 	}
-	text := err.Error()
-	if rest, leads := strings.CutPrefix(text, Of(err).Tag()+" "); leads {
-		m.Code, text = Of(err), rest
-	}
-	m.Problem = text
-	for _, e := range each[holder](err) {
-		part := e.message()
-		for _, fix := range []string{part.Hint(), part.quoted} {
-			fix, _, _ = strings.Cut(fix, "\n") // a wrapper may have joined the lines
-			if end := strings.Index(text, fixSeparator+fix); fix != "" && end >= 0 && end < len(m.Problem) {
-				m.Problem, m.Fix = text[:end], text[end+len(fixSeparator):]
+	return describe(err.Error(), Of(err), holders(err))
+}
+
+// Lines is Describe for each line of an error, which is usually one of several joined errors.
+func Lines(err error) (lines []*Message) {
+	all := holders(err)
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		var code Code
+		for _, e := range all {
+			if strings.HasPrefix(line, Of(e).Tag()) {
+				code = Of(e)
 			}
 		}
-		m.Command = cmp.Or(m.Command, part.Command)
+		lines = append(lines, describe(line, code, all))
+	}
+	return lines
+}
+
+// describe cuts text after the code, and at the first fix that one of the errors holds.
+func describe(text string, code Code, all []holder) *Message {
+	m := &Message{}
+	if rest, leads := strings.CutPrefix(text, code.Tag()+" "); leads {
+		m.Code, text = code, rest
+	}
+	m.Problem = text
+	for _, e := range all {
+		part := e.message()
+		fix, _, _ := strings.Cut(part.Hint(), "\n") // a wrapper may have joined the lines
+		if end := strings.Index(text, fixSeparator+fix); fix != "" && end >= 0 && end < len(m.Problem) {
+			m.Problem, m.Fix = text[:end], text[end+len(fixSeparator):]
+		}
+		if strings.Contains(text, part.Command) {
+			m.Command = cmp.Or(m.Command, part.Command)
+		}
 	}
 	if fix, ends := strings.CutSuffix(m.Fix, commandSeparator+m.Command); ends {
 		m.Fix = fix
@@ -177,7 +197,19 @@ func Flatten(err error) *Message {
 }
 
 // holder is a Message, or an error that embeds one.
-type holder interface{ message() *Message }
+type holder interface {
+	error
+	message() *Message
+}
+
+// holders returns those in err's tree, and those that they quote.
+func holders(err error) (all []holder) {
+	for _, e := range each[holder](err) {
+		all = append(all, e)
+		all = append(all, holders(e.message().quoted)...)
+	}
+	return all
+}
 
 // each returns the errors of type T in err's tree, in the order in which errors.As tries them.
 func each[T any](err error) (found []T) {

@@ -14,19 +14,22 @@ import (
 	"testing"
 )
 
-// readsText has the files that get errors only as text, and so may search it.
+// readsText has the files, or their functions, that get errors only as text, and so may search it.
 var readsText = []string{
 	// The reports and answers of any node.
 	"admin/brief.go", "admin/cluster_reload.go", "admin/report.go",
 	// What a command gets from the running process, or from the saved failures.
-	"app/cli/cluster.go", "app/cli/problem.go", "app/cli/recover_blocked.go", "app/cli/recover_print.go", "app/cli/recover_watch.go",
+	"app/cli/cluster.go", "app/cli/recover_blocked.go", "app/cli/recover_print.go", "app/cli/recover_watch.go",
 	"app/cli/reload.go", "app/cli/status.go", "app/cli/topic_commands.go", "app/operator/process.go",
-	// pulsar-client-go returns the errors of our own login as text.
-	"sink/pulsar/errors.go",
+	"app/operator/recipe_status.go behind",
+	"app/cli/problem.go writeProblem", "app/cli/problem.go errorOf", "app/cli/problem.go withoutSubject",
+	// This one only prints a tag.
+	"app/cli/problem.go writeMessage",
 }
 
 var (
 	notProduct = regexp.MustCompile(`^(\..+|\w*test|testdata|testenv|tools|examples|errcode)$`)
+	search     = regexp.MustCompile(`^(Contains|Cut|Has|Index|LastIndex|Split)`)
 	fixLabel   = regexp.MustCompile(`(^|; )fix:`)
 	codeInText = regexp.MustCompile(`\[[A-Z]+(_[A-Z0-9]+)+\]|\\\[\(?\[A-Z`) // a tag, or a pattern for tags
 )
@@ -49,11 +52,16 @@ func TestErrorsBecomeTextOnlyForOutput(t *testing.T) {
 			return err
 		}
 		files++
+		function := ""
 		for node := range ast.Preorder(file) {
+			if declaration, ok := node.(*ast.FuncDecl); ok {
+				function = declaration.Name.Name
+			}
+			isEdge := slices.Contains(readsText, name) || slices.Contains(readsText, name+" "+function)
 			if fixLabel.MatchString(stringOf(node)) {
 				t.Errorf("%s: a fix is part of a string; use WithFix, or Join for a warning", positions.Position(node.Pos()))
 			}
-			if searchesText(node) && !slices.Contains(readsText, name) {
+			if searchesText(node) && !isEdge {
 				t.Errorf("%s: this searches an error's text; use Of or Describe", positions.Position(node.Pos()))
 			}
 		}
@@ -64,14 +72,19 @@ func TestErrorsBecomeTextOnlyForOutput(t *testing.T) {
 	}
 }
 
-// searchesText recognizes errcode.Parse, and a code's tag, which outside this package only serves to search.
+// searchesText recognizes errcode.Parse and Received, a search in a fix, and a code's tag,
+// which outside this package mostly serves to search.
 func searchesText(node ast.Node) bool {
 	switch n := node.(type) {
 	case *ast.SelectorExpr:
 		pkg, _ := n.X.(*ast.Ident)
-		return pkg != nil && pkg.Name == "errcode" && n.Sel.Name == "Parse"
+		return pkg != nil && pkg.Name == "errcode" && (n.Sel.Name == "Parse" || n.Sel.Name == "Received")
 	case *ast.CallExpr:
 		method, _ := n.Fun.(*ast.SelectorExpr)
+		if method != nil && len(n.Args) == 2 && search.MatchString(method.Sel.Name) {
+			field, _ := n.Args[0].(*ast.SelectorExpr)
+			return field != nil && field.Sel.Name == "Fix" && stringOf(n.Args[1]) != "\n"
+		}
 		return method != nil && method.Sel.Name == "Tag" && len(n.Args) == 0
 	}
 	return codeInText.MatchString(stringOf(node))

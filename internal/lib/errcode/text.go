@@ -1,6 +1,7 @@
 package errcode
 
 import (
+	"errors"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -41,6 +42,16 @@ func Parse(text string) *Message {
 	// The last one, because a row's key comes earlier and may contain any text.
 	if i := strings.LastIndex(m.Fix, commandSeparator+"binlogmq "); i > 0 {
 		m.Fix, m.Command = m.Fix[:i], m.Fix[i+len(commandSeparator):]
+	}
+	return m
+}
+
+// Received turns the text of another process's errors, one on each line, into an error with
+// that text. As with [Quote], their codes are not the code of the result.
+func Received(text string) error {
+	m := New(text)
+	for line := range strings.SplitSeq(text, "\n") {
+		m.quoted = errors.Join(m.quoted, Parse(line))
 	}
 	return m
 }

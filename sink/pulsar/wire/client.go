@@ -53,8 +53,8 @@ type Client struct {
 
 	lastError struct { // see Complaint
 		sync.Mutex
-		text string
-		at   time.Time
+		err error
+		at  time.Time
 	}
 }
 
@@ -130,14 +130,14 @@ func (c *Client) Close() {
 	c.wg.Wait()
 }
 
-// Complaint returns the latest background error of the past minute, or "".
-func (c *Client) Complaint() string {
+// Complaint returns the latest background error of the past minute, or nil.
+func (c *Client) Complaint() error {
 	c.lastError.Lock()
 	defer c.lastError.Unlock()
 	if time.Since(c.lastError.at) > time.Minute {
-		return ""
+		return nil
 	}
-	return c.lastError.text
+	return c.lastError.err
 }
 
 func (c *Client) recordError(err error) {
@@ -145,7 +145,7 @@ func (c *Client) recordError(err error) {
 		return
 	}
 	c.lastError.Lock()
-	c.lastError.text, c.lastError.at = err.Error(), time.Now()
+	c.lastError.err, c.lastError.at = err, time.Now()
 	c.lastError.Unlock()
 	c.o.Logger.Debug("pulsar: producer interrupted", "error", err)
 }

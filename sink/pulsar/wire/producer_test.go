@@ -809,7 +809,7 @@ func keepsAlive(t *testing.T, keepAlive time.Duration) bool {
 			t.Fatal("a broker that has gone silent is not left")
 		}
 	}
-	if c.Complaint() == "" {
+	if c.Complaint() == nil {
 		t.Error("no error is reported")
 	}
 	b.set(func() { b.mute = false })
