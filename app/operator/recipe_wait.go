@@ -46,7 +46,7 @@ func (o *Operator) awaitRepairs(ctx context.Context, r recipe.Request, list func
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return errcode.CLICopyIncomplete.Errorf("the time limit of %v has passed: %s", r.Wait, reason.Error()).
+	return errcode.CLICopyIncomplete.Errorf("the time limit of %v has passed: %s", r.Wait, reason).
 		WithFix("see binlogmq status, then rerun the command, or raise --wait")
 }
 

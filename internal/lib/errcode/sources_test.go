@@ -83,7 +83,8 @@ func searchesText(node ast.Node) bool {
 		method, _ := n.Fun.(*ast.SelectorExpr)
 		if method != nil && len(n.Args) == 2 && search.MatchString(method.Sel.Name) {
 			field, _ := n.Args[0].(*ast.SelectorExpr)
-			return field != nil && field.Sel.Name == "Fix" && stringOf(n.Args[1]) != "\n"
+			isLayout := stringOf(n.Args[1]) == "\n" || stringOf(n.Args[1]) == ";"
+			return field != nil && field.Sel.Name == "Fix" && !isLayout
 		}
 		return method != nil && method.Sel.Name == "Tag" && len(n.Args) == 0
 	}
