@@ -24,7 +24,8 @@ func (x *taskEncoder) encode(c *task) error {
 	if x.slab != nil {
 		x.slab.recycle()
 	}
-	x.task, x.slab, c.ended = nil, nil, result.Ended
+	x.task, x.slab = nil, nil
+	c.ended = result.Ended
 	c.reported = result.Reported
 	if err != nil {
 		return held(err, result.Failed)

@@ -74,7 +74,8 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 		// MySQL 5.7 prints invalid JSON: it leaves the line breaks of base64
 		// values and, in early releases, U+001F unescaped.
 		text := bytes.ReplaceAll(doc[1:], []byte("\n"), []byte(`\n`))
-		if text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`)); !json.Valid(text) {
+		text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`))
+		if !json.Valid(text) {
 			return dst, errJSON
 		}
 		return appendOneLine(dst, text), nil

@@ -126,7 +126,8 @@ func (x *Writer) transactionEnd(e *event.Event, p *plan) error {
 
 func (c *transactionCounter) appendStatus(dst []byte, status string) []byte {
 	dst = append(append(append(dst, `{"status":"`...), status...), `","id":`...)
-	if dst = jsonwrite.AppendString(dst, c.id); status == "BEGIN" {
+	dst = jsonwrite.AppendString(dst, c.id)
+	if status == "BEGIN" {
 		dst = append(dst, `,"event_count":null,"data_collections":null`...)
 	} else {
 		dst = c.appendCounts(dst)

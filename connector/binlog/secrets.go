@@ -87,7 +87,8 @@ func (r *redactor) called(before *[4][]byte) bool {
 		if i > 1 && string(before[1]) != "." {
 			break
 		}
-		if r.is(before[i], naming...) || r.index && r.is(before[i], "ON") {
+		namesIndexedTable := r.index && r.is(before[i], "ON")
+		if namesIndexedTable || r.is(before[i], naming...) {
 			return false
 		}
 	}

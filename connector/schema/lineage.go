@@ -88,7 +88,9 @@ type lineage struct {
 
 // set replaces all steps. l.mu is held.
 func (l *lineage) set(steps []*step) {
-	l.steps, l.byName, l.last = nil, map[tablename.Name][]*step{}, map[string]*step{}
+	l.steps = nil
+	l.byName = map[tablename.Name][]*step{}
+	l.last = map[string]*step{}
 	l.forgetText()
 	for _, s := range steps {
 		l.append(s)

@@ -79,7 +79,8 @@ func (l *Log) dropPassed(ctx context.Context) error {
 		return nil
 	}
 	n := v.passed(l.passed.ordinal)
-	if l.passed = (cursorSample{oldest, time.Now()}); n == 0 {
+	l.passed = cursorSample{oldest, time.Now()}
+	if n == 0 {
 		return nil
 	}
 	detached, err := l.detached(ctx)

@@ -77,7 +77,8 @@ func ForgetHistory(ctx context.Context, s Store, destination string, h *schema.H
 	if err := s.SaveDocument(ctx, destination, meta.SchemaHistory, lineage); err != nil || h == nil {
 		return err
 	}
-	if h.Forget(tablename.Name{}); lineage != nil {
+	h.Forget(tablename.Name{})
+	if lineage != nil {
 		_, err := h.Adopt(lineage) // it may not have been loaded
 		return err
 	}

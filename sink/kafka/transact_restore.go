@@ -85,7 +85,8 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	}
 	t.Generation = was.Generation
 	if why != "" {
-		fresh, acked, committed = true, messageSeq{}, messageSeq{}
+		fresh = true
+		acked, committed = messageSeq{}, messageSeq{}
 		t.Generation = max(was.Generation, taken.cursor.Generation) + 1
 		s.o.Logger.Info("kafka: new sequence generation", "reason", why, "generation", t.Generation, "transactional_id", s.o.transactionalID(), "cluster", cluster)
 	}

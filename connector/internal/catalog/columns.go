@@ -101,7 +101,8 @@ func (k *tableBatch) markJSONColumns(where string) error {
 	}
 	renamed := map[tablename.Name]bool{}
 	for i := range r.Rows() {
-		n, name, check := r.TableName(i), r.Text(i, 2), r.Text(i, 3)
+		n := r.TableName(i)
+		name, check := r.Text(i, 2), r.Text(i, 3)
 		t := k.tables[n]
 		if t == nil {
 			continue

@@ -71,7 +71,8 @@ func (k *keylessScan) run(ctx context.Context, view tableread.View, force bool) 
 			return err
 		}
 		k.watch.close() // from here on, the view's metadata lock keeps DDL out
-		if k.started = force || k.watch.logged == nil; k.started {
+		k.started = force || k.watch.logged == nil
+		if k.started {
 			k.counts.phase = firstPass
 			k.repeats = k.findRepeats(s)
 		}

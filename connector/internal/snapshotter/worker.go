@@ -129,7 +129,8 @@ func (t *task) fail(err error) {
 func (t *task) startKeyWatch(ctx context.Context, setup func(*Stream, *keyWatch)) (*keyWatch, error) {
 	var w *keyWatch
 	err := t.calls.do(ctx, func(s *Stream) error {
-		if w = s.startKeyWatch(t.table.name); setup != nil {
+		w = s.startKeyWatch(t.table.name)
+		if setup != nil {
 			setup(s, w)
 		}
 		return nil

@@ -108,7 +108,10 @@ func (l *Lexer) Scan() Token {
 	return l.take(Sign, 1)
 }
 
-func isSpace(x byte) bool { return x == ' ' || x >= '\t' && x <= '\r' }
+func isSpace(x byte) bool {
+	control := x >= '\t' && x <= '\r'
+	return x == ' ' || control
+}
 
 func wordByte(x byte) bool {
 	letter := x|0x20 >= 'a' && x|0x20 <= 'z' // of either case

@@ -55,6 +55,7 @@ func hidesAsMuch(old, next *config.ColumnRule) bool {
 			return false
 		}
 	}
-	includesAsMuch := len(next.Include) == 0 || len(old.Include) > 0 && lists.ContainsAll(next.Include, old.Include)
+	widensInclude := len(old.Include) > 0 && lists.ContainsAll(next.Include, old.Include)
+	includesAsMuch := len(next.Include) == 0 || widensInclude
 	return old.Table == next.Table && includesAsMuch && lists.ContainsAll(hidden, slices.Concat(next.Exclude, next.Mask, next.Hash))
 }

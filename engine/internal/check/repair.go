@@ -23,7 +23,9 @@ func (c *sinkCheck) repairCoverage(ctx context.Context) {
 	if s.AutoRepair == nil {
 		return
 	}
-	if flat := factory.FlatLayout(s); c.broker == nil || flat != nil && flat.DropsDeletes {
+	flat := factory.FlatLayout(s)
+	dropsDeletes := flat != nil && flat.DropsDeletes
+	if c.broker == nil || dropsDeletes {
 		c.warnRepair("does nothing for a file sink, or a sink that drops deletes", "remove the key")
 		return
 	}

@@ -29,7 +29,8 @@ type ruleScope struct {
 }
 
 func (s ruleScope) selects(t connector.CapturedTable) bool {
-	return s.matches(t.Ref) || s.follows && slices.ContainsFunc(t.Aliases, s.matches)
+	byAlias := s.follows && slices.ContainsFunc(t.Aliases, s.matches)
+	return byAlias || s.matches(t.Ref)
 }
 
 func ruleScopes(s *config.Sink) (all []ruleScope) {

@@ -99,7 +99,9 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 	if err != nil {
 		return err
 	}
-	o.Owner, o.SourceEnd, o.Successor = w.Env.Owner, w.barrier.End, successor
+	o.Owner = w.Env.Owner
+	o.SourceEnd = w.barrier.End
+	o.Successor = successor
 	o.SnapshotEnd = func() int64 { return w.chunks }
 	o.Drift, o.Mirror = w.Env.Drift, current.Mirror
 	o.FindRenames = w.Env.FindRenames
