@@ -43,7 +43,8 @@ func (r *ColumnRule) columnNames() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "*" })
 }
 
-// ProtectionIDs returns at least the IDs of the protections in some saved settings.
+// ProtectionIDs returns at least the IDs of the protections in some saved settings. It omits the exclusions
+// for any database, such as !*.card. Release 1.0 never looked for their tables, so running with one proves nothing.
 func ProtectionIDs(r Rules, tables []string) (ids []string) {
 	for _, c := range slices.Concat(r.Columns, r.Captured) {
 		ids = append(ids, protectionID(c.Table, c.columnNames()))
@@ -52,7 +53,9 @@ func ProtectionIDs(r Rules, tables []string) (ids []string) {
 		ids = append(ids, protectionID(f.Table, f.Where))
 	}
 	for _, pattern := range tables {
-		ids = append(ids, protectionID(pattern))
+		if database, _ := tablefilter.Spelled(strings.TrimPrefix(strings.TrimSpace(pattern), "!")); database != "" {
+			ids = append(ids, protectionID(pattern))
+		}
 	}
 	return ids
 }
