@@ -271,7 +271,7 @@ func TestShadowedGrantIsNamed(t *testing.T) {
 				t.Errorf("want %d unreadable tables: %v, %v", want, tables, err)
 			}
 			found := fmt.Sprint(c.CheckSnapshots(t.Context(), c.opt.Tables))
-			if strings.Count(found, "GRANT SELECT ON "+exact) != want || strings.Count(found, "{error") != want {
+			if strings.Count(found, "GRANT SELECT ON "+exact) != want || strings.Count(found, "SOURCE_PRIVILEGE_MISSING") != want {
 				t.Errorf("want %d errors with the grant: %s", want, found)
 			}
 			w.exec("GRANT SELECT ON " + exact + " TO " + w.account)
