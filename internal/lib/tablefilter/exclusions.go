@@ -40,12 +40,12 @@ func Only(exclusions *Filter, name tablename.Name) (written, only string) {
 	return "", ""
 }
 
-var numberInName = regexp.MustCompile(`(_\d+)+`)
+var numberInName = regexp.MustCompile(`(_\d+)+(_|\b)`) // whole words, unlike the 2 of _2fa
 
 // Family returns a pattern for a table and for those that differ in the numbers after
 // an underscore, such as each month's or each tenant's.
 func Family(name tablename.Name) string {
-	return numberInName.ReplaceAllString(Literal(name), "_*")
+	return numberInName.ReplaceAllString(Literal(name), "_*$2")
 }
 
 // Named returns a filter of the tables that the patterns select without wildcards.

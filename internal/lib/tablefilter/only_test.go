@@ -30,7 +30,13 @@ func TestOnlyExcludesWithoutHiding(t *testing.T) {
 }
 
 func TestFamily(t *testing.T) {
-	for table, want := range map[string]string{"orders_2027_01": "tenant_*.orders_*", "wp_2_comments": "tenant_*.wp_*_comments", "s3": "tenant_*.s3"} {
+	for table, want := range map[string]string{
+		"orders_2027_01": "tenant_*.orders_*",
+		"wp_2_comments":  "tenant_*.wp_*_comments",
+		"s3":             "tenant_*.s3",
+		"users_2fa":      "tenant_*.users_2fa",
+		"log_1_2fa":      "tenant_*.log_*_2fa",
+	} {
 		if got := Family(tablename.Name{Schema: "tenant_7", Table: table}); got != want {
 			t.Errorf("%s: got %s, want %s", table, got, want)
 		}

@@ -35,7 +35,7 @@ func TestGuessesAreVisibleAndAnsweredOnce(t *testing.T) {
 		return slices.ContainsFunc(r.Destinations[0].InheritedRules, func(text string) bool { return strings.Contains(text, ".orders_1") })
 	}
 	p.Await("the inherited filter", patience, inherits)
-	holds(t, "status", s.run(p, 0, "status"), s.expand(`{table: "$DB.orders_*", inherit: false}`))
+	holds(t, "status", s.run(p, 0, "status"), `.orders_*", inherit: false}`) // the database's random name may end with a number
 
 	t.Log("the printed lines load the tables, and cover later ones")
 	holds(t, "recover", s.run(p, 1, "recover --choice acknowledge --yes"), "Applied only in part.", "events_2: held_back: only its fix ends this record")
