@@ -106,10 +106,11 @@ func (r *report) checkMirrorGroup(key string, configs map[string]string, s *Sink
 	policy, hasPolicy := configs["cleanup.policy"]
 	r.require(!hasPolicy || policy == "compact", key, "a mirror's topics must keep each row").withFix("remove cleanup.policy, or publish these tables in a change log")
 
-	longestLag := s.ErasureDeadline().Milliseconds() / 3 // as the Kafka sink calculates it
-	if longestLag == 0 {
+	deadline := s.ErasureDeadline()
+	if deadline == 0 {
 		return
 	}
+	longestLag := defaults.KafkaErasureLag(deadline)
 	const tooLate = "%s would keep deleted rows for longer than erase_within"
 	for _, name := range []string{"min.compaction.lag.ms", "max.compaction.lag.ms"} {
 		lag, _ := strconv.ParseInt(configs[name], 10, 64) // the broker refuses other text

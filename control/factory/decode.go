@@ -49,6 +49,12 @@ func FlatLayout(s *config.Sink) *Layout {
 	return l
 }
 
+// DropsDeletes reports whether a delete leaves no trace in a sink's topics.
+func DropsDeletes(s *config.Sink) bool {
+	flat := FlatLayout(s)
+	return flat != nil && flat.DropsDeletes
+}
+
 // AvroDecoder converts published messages to the JSON that a previewer shows.
 // Errors have a code only if a schema could not be fetched. It registers
 // nothing, and is safe for concurrent use.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -27,19 +28,14 @@ func fixedLags() (problem, fix string) {
 	return "MSK Serverless cannot set " + configMaxLag, "use a provisioned cluster, or set erase_within: 0"
 }
 
-// erasureLag returns the longest maximum compaction lag that meets the deadline, in milliseconds.
-//
-// Kafka never cleans the active segment, and rolls it only at a write. A segment takes messages for
-// one maximum lag. If the partition is idle after that, the mirror writes to it one lag later. The
-// minimum lag is no longer, so it has passed too. That leaves a third of the deadline for the cleaner.
-func (o *Options) erasureLag() int64 { return max(1, o.EraseWithin.Milliseconds()/3) }
+func (o *Options) erasureLag() int64 { return defaults.KafkaErasureLag(o.EraseWithin) }
 
 // withErasureLag returns the settings for a new topic plus a maximum lag, or nil if it needs none.
-// defaults has the brokers' lags. Kafka forbids a maximum below the minimum, which has priority.
-func (ta *topicAdmin) withErasureLag(configs, defaults map[string]string) map[string]string {
-	minLag := number(configs, configMinLag, number(defaults, configMinLag, 0))
+// inherited has the brokers' lags. Kafka forbids a maximum below the minimum, which has priority.
+func (ta *topicAdmin) withErasureLag(configs, inherited map[string]string) map[string]string {
+	minLag := number(configs, configMinLag, number(inherited, configMinLag, 0))
 	lag := max(ta.o.erasureLag(), minLag)
-	if ta.o.EraseWithin == 0 || configs[configMaxLag] != "" || number(defaults, configMaxLag, math.MaxInt64) <= lag {
+	if ta.o.EraseWithin == 0 || configs[configMaxLag] != "" || number(inherited, configMaxLag, math.MaxInt64) <= lag {
 		return nil
 	}
 	configs = maps.Clone(configs)

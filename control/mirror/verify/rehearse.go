@@ -33,8 +33,7 @@ func Rehearse(ctx context.Context, cfg *config.Config, d *config.Destination, s 
 	}
 	// Unlike verify, a rehearsal accepts a sink that drops deletes. It encodes none.
 	settings := *s
-	flat := factory.FlatLayout(s)
-	dropsDeletes := flat != nil && flat.DropsDeletes
+	dropsDeletes := factory.DropsDeletes(s)
 	if dropsDeletes {
 		settings.Tombstones = new(true)
 	}

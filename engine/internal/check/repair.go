@@ -23,9 +23,7 @@ func (c *sinkCheck) repairCoverage(ctx context.Context) {
 	if s.AutoRepair == nil {
 		return
 	}
-	flat := factory.FlatLayout(s)
-	dropsDeletes := flat != nil && flat.DropsDeletes
-	if c.broker == nil || dropsDeletes {
+	if c.broker == nil || factory.DropsDeletes(s) {
 		c.warnRepair("does nothing for a file sink, or a sink that drops deletes", "remove the key")
 		return
 	}

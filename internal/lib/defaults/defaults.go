@@ -37,3 +37,10 @@ const (
 	RepairTempBytes  = 8 << 30
 	KafkaBatchBytes  = 1_000_000
 )
+
+// KafkaErasureLag returns the longest maximum compaction lag that meets a deadline for erasure, in milliseconds.
+//
+// Kafka never cleans the active segment, and rolls it only at a write. A segment takes messages for
+// one maximum lag. If the partition is idle after that, the mirror writes to it one lag later. The
+// minimum lag is no longer, so it has passed too. That leaves a third of the deadline for the cleaner.
+func KafkaErasureLag(deadline time.Duration) int64 { return max(1, deadline.Milliseconds()/3) }
