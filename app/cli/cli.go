@@ -103,9 +103,13 @@ Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration.`,
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().StringVarP(&a.configPath, "config", "c", "config.yaml", "configuration `file`")
 	_ = root.MarkPersistentFlagFilename("config", "yaml", "yml") // the flag exists
-	root.AddCommand(a.runCommand(), a.checkCommand(), a.previewCommand(), a.verifyCommand(), a.initCommand(), a.migrateCommand(), a.tailCommand(),
-		a.cursorCommand(), a.sinkCommand(), a.schemaCommand(), a.snapshotCommand(), a.recipeCommand(), a.versionCommand())
-	root.AddCommand(a.statusCommand(), a.pauseCommand(), a.resumeCommand(), a.reloadCommand(), a.recoverCommand(), a.retireCommand())
+	addGroup(root, "Starting", a.initCommand(), a.checkCommand(), a.runCommand(), a.tailCommand(),
+		a.previewCommand(), a.migrateCommand(), a.recipeCommand())
+	addGroup(root, "Operating", a.statusCommand(), a.recoverCommand(), a.reloadCommand(), a.pauseCommand(),
+		a.resumeCommand(), a.snapshotCommand(), a.verifyCommand(), a.retireCommand())
+	addGroup(root, "Advanced", a.cursorCommand(), a.sinkCommand(), a.schemaCommand(), a.versionCommand())
+	root.SetHelpCommandGroupID("Advanced")
+	root.SetCompletionCommandGroupID("Advanced")
 	root.InitDefaultCompletionCmd()
 	walk(root, func(cmd *cobra.Command) {
 		if cmd.HasSubCommands() {
@@ -115,6 +119,15 @@ Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration.`,
 		}
 	})
 	return root
+}
+
+// addGroup adds commands that the help lists under one heading.
+func addGroup(root *cobra.Command, name string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: name, Title: name + ":"})
+	for _, cmd := range commands {
+		cmd.GroupID = name
+	}
+	root.AddCommand(commands...)
 }
 
 // hideBoolValues keeps "[=true|false]" out of the help. pflag prints it for values that have IsBoolFlag.

@@ -60,7 +60,9 @@ func TestUsageAndExitCodes(t *testing.T) {
 		code int
 		want string // on standard output for code 0, else on standard error
 	}{
-		{"", 2, "Available Commands"},
+		{"", 2, "Starting:\n  check "},
+		{"--help", 0, "Operating:\n  pause "},
+		{"--help", 0, "Advanced:\n  completion "},
 		{"rnu", 2, "did you mean run?"},
 		{"cursor sett --at latest", 2, "did you mean set?"},
 		{"run --confg x", 2, "did you mean --config?"},
