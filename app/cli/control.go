@@ -112,7 +112,7 @@ func (a *app) resumeCommand() *cobra.Command {
 
 func (a *app) pauseOrResume(paused bool, done string, cmd *cobra.Command) *cobra.Command {
 	sink := cmd.Flags().String("sink", "", "sink `name` (default: all)")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	a.onRunningDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
 		subject := "all sinks of " + d.Name
 		if *sink != "" {
@@ -144,7 +144,7 @@ keep running. If binlogmq is stopped, the rewind runs at the next start.
 	name := cmd.Flags().String("sink", "", "sink `name` (required if there are several)")
 	cmd.Flags().StringVar(&request.At, "at", "", "the earlier `position`")
 	cmd.Flags().BoolVar(&request.Cancel, "cancel", false, "end a rewind early")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	completeValues(cmd, "at", "earliest")
 	a.yesFlag(cmd)
 	a.onRunningDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {

@@ -45,7 +45,7 @@ it back is the same as "sink rewind".
 	at := cmd.Flags().String("at", "", "the new `position`")
 	completeValues(cmd, "at", "earliest", "latest")
 	sink := cmd.Flags().String("sink", "", "move only the sink with this `name`")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	var flags reconcileFlags
 	flags.register(cmd, "begin")
 	a.yesFlag(cmd)
@@ -114,17 +114,21 @@ func parseTransaction(gtid, at string) (t event.TxnID, err error) {
 
 func (a *app) cursorForgetCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:        "forget --of NAME",
+		Use:        "forget (--sink NAME | --of CLIENT)",
 		SuggestFor: []string{"delete", "remove"},
 		Short:      "Delete the cursor of one sink or client",
 		Long: `Delete a cursor that is no longer used. Until then, binlogmq keeps the schema
 history that the cursor has not passed. A sink that is still configured starts
 like a new one.`,
-		Example: "  binlogmq cursor forget --of old-sink\n  binlogmq cursor forget --of 1001",
+		Example: "  binlogmq cursor forget --sink old-sink\n  binlogmq cursor forget --of 1001",
 	}
-	name := cmd.Flags().String("of", "", "sink `name` or client ID")
+	name := cmd.Flags().String("sink", "", "sink `name`")
+	cmd.Flags().StringVar(name, "of", "", "client `ID` or sink name")
 	a.yesFlag(cmd)
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
+		if cmd.Flag("sink").Changed && cmd.Flag("of").Changed {
+			return errcode.CLIUsage.New("pass either --sink or --of")
+		}
 		return o.ForgetCursor(ctx, d, *name)
 	})
 	return cmd

@@ -72,7 +72,7 @@ Each cursor is verified against the binlog. Existing cursors are kept.`,
 	f.StringVar(&from.Destination, "canal-destination", "", "the destination's `name` in Canal, if it differs")
 	f.StringVar(&from.Clients, "clients", "", "comma-separated client `IDs` (default: all)")
 	f.StringVar(&from.Sink, "sink", "", "`name` of the sink that replaces the client")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	a.yesFlag(cmd)
 	a.onSource(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
 		if from.File != "" && from.ZooKeeper != "" {

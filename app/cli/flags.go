@@ -24,8 +24,13 @@ func (a *app) destinationFlag(cmd *cobra.Command, help string) {
 	a.completeFromConfig(cmd, "destination", (*config.Config).DestinationNames)
 }
 
-func (a *app) completeSinks(cmd *cobra.Command, flag string) {
-	a.completeFromConfig(cmd, flag, func(cfg *config.Config) []string {
+// aliasFlag gives a flag a second name, which the help omits.
+func aliasFlag(cmd *cobra.Command, alias, name string) {
+	cmd.Flags().VarPF(cmd.Flag(name).Value, alias, "", "the same as --"+name).Hidden = true
+}
+
+func (a *app) completeSinks(cmd *cobra.Command) {
+	a.completeFromConfig(cmd, "sink", func(cfg *config.Config) []string {
 		i, err := choose("destination", a.destination, cfg.DestinationNames())
 		if err != nil {
 			return nil

@@ -65,7 +65,7 @@ binlogmq is running.`,
 	flags.BoolVar(&view.schemas, "schemas", false, "print the Avro schemas of key and value instead of rows")
 	flags.BoolVar(&view.headers, "headers", false, "also print each message's headers")
 	flags.BoolVar(&a.json, "json", false, "print one JSON object per message")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	return cmd
 }
 

@@ -62,7 +62,7 @@ recipe changes nothing, and connects to neither the broker nor the consumer.`,
 	cmd.Flags().BoolVar(&request.Sync, "sync", false, "print SQL that creates the copy's tables, or brings them up to date")
 	cmd.Flags().DurationVar(&request.Wait, "wait", 0, "first wait up to this `duration` for the running mirror's repairs and fills")
 	a.adminFlags(cmd)
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	return cmd
 }
 

@@ -50,7 +50,7 @@ record, or a destination's owner does not answer.`,
 	cmd.Flags().StringVar(&r.choice, "choice", "", "apply the choice with this `name`")
 	cmd.Flags().StringVar(&r.at, "at", "", "apply the choice only to a stop at this `transaction`, as in the printed command")
 	cmd.Flags().StringVar(&r.tables, "tables", "", "with acknowledge, delete or adopt, only these tables, as comma-separated `patterns`")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	completeValues(cmd, "choice", recovery.Names...)
 	a.yesFlag(cmd)
 	a.jsonFlag(cmd)

@@ -26,7 +26,7 @@ will delete, and asks. If it is interrupted, run it again.`,
 		Example: "  binlogmq retire\n  binlogmq retire --destination shop --sink orders",
 	}
 	sink := cmd.Flags().String("sink", "", "only the sink with this `name`")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	a.yesFlag(cmd)
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
 		if *sink == "" && cmd.Flag("sink").Changed { // an unset shell variable must not select everything

@@ -11,6 +11,8 @@ import (
 	"github.com/binlogmq/binlogmq/app/operator"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 func (a *app) schemaCommand() *cobra.Command {
@@ -66,19 +68,41 @@ func (a *app) schemaForgetCommand() *cobra.Command {
 		Short: "Reload table definitions from the source",
 		Long: `Delete saved table definitions, so that binlogmq reads them from the source again.
 Use this after DDL that is not in the binlog. Stop binlogmq first.`,
-		Example: "  binlogmq schema forget --table shop.orders",
+		Example: "  binlogmq schema forget --tables shop.orders",
 	}
-	name := cmd.Flags().String("table", "", "only this `schema.table` (default: all)")
+	patterns := cmd.Flags().String("tables", "", "only these tables, as comma-separated `patterns` (default: all)")
+	name := cmd.Flags().String("table", "", "only this `schema.table`, which is not a pattern")
+	cmd.Flag("table").Hidden = true
 	a.yesFlag(cmd)
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
-		if *name == "" {
+		if *name == "" && !cmd.Flag("tables").Changed {
 			return o.ForgetSchemas(ctx, d)
 		}
-		schema, table, _ := strings.Cut(*name, ".")
-		if schema == "" || table == "" {
-			return errcode.CLIUsage.Errorf("--table %q is not SCHEMA.TABLE", *name)
+		selected, err := selectedTables(*patterns, *name)
+		if err != nil {
+			return err
 		}
-		return o.ForgetTable(ctx, d, schema, table)
+		return o.ForgetTables(ctx, d, selected)
 	})
 	return cmd
+}
+
+// selectedTables combines the flags --tables and --table.
+func selectedTables(list, name string) (*tablefilter.Filter, error) {
+	patterns := tablefilter.SplitList(list)
+	if name != "" {
+		schema, table, _ := strings.Cut(name, ".")
+		if schema == "" || table == "" {
+			return nil, errcode.CLIUsage.Errorf("--table %q is not SCHEMA.TABLE", name)
+		}
+		patterns = append(patterns, tablefilter.Literal(tablename.Name{Schema: schema, Table: table}))
+	}
+	if len(patterns) == 0 { // an unset shell variable must not select everything
+		return nil, errcode.CLIUsage.New("--tables names no table").WithFix("name some, or omit the flag for all")
+	}
+	filter, err := tablefilter.New(patterns)
+	if err != nil {
+		return nil, errcode.CLIUsage.Errorf("--tables: %w", err)
+	}
+	return filter, nil
 }

@@ -51,6 +51,11 @@ func TestSchemaCommands(t *testing.T) {
 	if _, out, _ := call(t, "", "schema", "show", "-c", config); strings.Contains(out, "shop.t") || !strings.Contains(out, "shop.u") {
 		t.Errorf("after it was forgotten: %s", out)
 	}
+	save(history)
+	expect(2, "names no table", "schema", "forget", "--destination", "shop", "--tables", "", "--yes")
+	expect(1, "CLI_NOT_FOUND", "schema", "forget", "--destination", "shop", "--table", "shop.*", "--yes")
+	expect(0, "definition of table shop.u", "schema", "forget", "--destination", "shop", "--tables", "shop.*,!shop.t", "--yes")
+	expect(0, "shop.t: 2 columns; changes: 0\n  shop.u: unknown", "schema", "show")
 	// I5: skipped rows stay skipped, and the operator is warned about forgetting that.
 	passed := strings.Replace(history, `"versions":`, `"passed_over":[{"schema":"shop","table":"t","definition":"d","from":{"file":"binlog.000001","offset":50,"gtids":"","server_uuid":"s"}}],"versions":`, 1)
 	save(strings.Replace(passed, `"binlog.000001","offset":50`, `"binlog.000003","offset":50`, 1))

@@ -28,7 +28,7 @@ cursor are repeated, unless you pass --reconcile, which needs GTIDs, or MySQL
 		Example: "  binlogmq sink reset\n  binlogmq sink reset --destination shop --sink orders --reconcile",
 	}
 	name := cmd.Flags().String("sink", "", "sink `name` (required if there are several)")
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	var flags reconcileFlags
 	flags.register(cmd, "the last acknowledged message")
 	a.yesFlag(cmd)

@@ -37,14 +37,15 @@ func (a *app) snapshotStartCommand() *cobra.Command {
 		Short: "Request a snapshot",
 		Long: `Publish existing rows while streaming continues. If binlogmq is stopped, the
 snapshot runs at the next start.`,
-		Example: `  binlogmq snapshot start --tables 'shop.*,!shop.logs' --sinks orders --wait
+		Example: `  binlogmq snapshot start --tables 'shop.*,!shop.logs' --sink orders --wait
   binlogmq snapshot start --tables shop.orders --where 'shop.orders=id > 1000'`,
 	}
 	tables := cmd.Flags().String("tables", "", "comma-separated table `patterns` (default: snapshot.tables)")
-	sinks := cmd.Flags().String("sinks", "", "comma-separated sink `names` (default: all, and clients)")
+	sinks := cmd.Flags().String("sink", "", "comma-separated sink `names` (default: all, and clients)")
 	conditions := cmd.Flags().StringArray("where", nil, "row `filter` as SCHEMA.TABLE=CONDITION; repeatable")
 	wait := cmd.Flags().Bool("wait", false, "show progress until all rows are acknowledged")
-	a.completeSinks(cmd, "sinks")
+	aliasFlag(cmd, "sinks", "sink")
+	a.completeSinks(cmd)
 	a.jsonFlag(cmd)
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
 		request := admin.SnapshotOrder{Tables: tablefilter.SplitList(*tables), Sinks: tablefilter.SplitList(*sinks), Where: map[string]string{}}

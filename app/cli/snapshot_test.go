@@ -36,7 +36,7 @@ func TestSnapshotCommands(t *testing.T) {
 		return out
 	}
 	expect(0, "audit: 0 queued (saved state in "+dir, "status")
-	out := expect(0, "runs at the next start", "start", "--destination", "shop", "--tables", "shop.a, shop.b*", "--sinks", "other", "--where", "shop.a=x = 'a=b'")
+	out := expect(0, "runs at the next start", "start", "--destination", "shop", "--tables", "shop.a, shop.b*", "--sink", "other", "--where", "shop.a=x = 'a=b'")
 	id := strings.Fields(out)[1]
 	expect(0, "requested", "start", "--destination", "shop")
 	out = expect(0, "shop: 2 queued", "status", "--destination", "shop")

@@ -72,7 +72,7 @@ a table that cannot be compared.`,
 	a.adminFlags(cmd)
 	a.jsonFlag(cmd)
 	a.yesFlag(cmd)
-	a.completeSinks(cmd, "sink")
+	a.completeSinks(cmd)
 	return cmd
 }
 

@@ -15,7 +15,7 @@ import (
 // otherwise retain schema history forever. A configured sink starts like a new one.
 func (o *Operator) ForgetCursor(ctx context.Context, d *config.Destination, name string) error {
 	if (meta.Identity{Destination: d.Name, Client: name}).Validate() != nil {
-		return errcode.CLIUsage.New("--of must name a sink or a client ID")
+		return errcode.CLIUsage.New("--sink must name a sink, or --of a client ID")
 	}
 	return o.editCursors(ctx, d, func(_ *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
 		s := saved.Find(state.SinkPrefix + name)

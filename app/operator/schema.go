@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -91,22 +92,34 @@ sink is past them, or reset the sinks afterwards with: binlogmq sink reset`)
 	})
 }
 
-// ForgetTable deletes one table from a destination's schema history.
-func (o *Operator) ForgetTable(ctx context.Context, d *config.Destination, schema, table string) error {
+// ForgetTables deletes the selected tables from a destination's schema history.
+func (o *Operator) ForgetTables(ctx context.Context, d *config.Destination, selected *tablefilter.Filter) error {
 	return o.edit(ctx, d.Name, func(store meta.Backend, _ meta.Lease) error {
-		name, history := tablename.Name{Schema: schema, Table: table}, state.NewHistory(store, d.Name)
+		history := state.NewHistory(store, d.Name)
 		if err := history.Load(ctx); err != nil {
 			return err
 		}
-		skipped, _ := history.PassesOver(name)
-		if !history.Forget(name) {
-			return errcode.CLINotFound.Errorf("table %s is not in the schema history", name).WithFix("list the tables with: binlogmq schema show")
+		tables, _, _ := history.Tables()
+		found, skipped := false, false
+		for _, t := range tables {
+			if !selected.MatchName(t.Name) {
+				continue
+			}
+			found = true
+			hasSkips, _ := history.PassesOver(t.Name)
+			skipped = skipped || hasSkips
+			history.Forget(t.Name)
+			if _, still := history.PassesOver(t.Name); still {
+				return errcode.CLIUncleanShutdown.Errorf("rows of table %s were skipped after the history was last saved", t.Name).
+					WithFix("start binlogmq, stop it with SIGTERM, and rerun the command")
+			}
+			o.printf("This deletes the saved definition of table %s in destination %s.", t.Name, d.Name)
 		}
-		if _, still := history.PassesOver(name); still {
-			return errcode.CLIUncleanShutdown.Errorf("rows of table %s were skipped after the history was last saved", name).
-				WithFix("start binlogmq, stop it with SIGTERM, and rerun the command")
+		if !found {
+			return errcode.CLINotFound.Errorf("the schema history has no table that matches %s", tablefilter.JoinList(selected.Patterns()...)).
+				WithFix("list the tables with: binlogmq schema show")
 		}
-		o.printf("This deletes the saved definition of table %s in destination %s.\n%s", name, d.Name, reloadNotice)
+		o.printf(reloadNotice)
 		if skipped {
 			o.printf(`Rows skipped by on_table_error stay skipped; later rows are published.
 Continue only if binlogmq shut down gracefully. Otherwise a replay can insert
@@ -121,7 +134,7 @@ the last skipped rows among messages that are already published.`)
 		if err := history.Save(ctx, event.Position{}); err != nil {
 			return err
 		}
-		o.printf("Table definition deleted.")
+		o.printf("Table definitions deleted.")
 		return nil
 	})
 }

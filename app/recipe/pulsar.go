@@ -47,7 +47,7 @@ func (t *table) hasValue(name string) bool {
 func (w *writer) warnAboutPulsar() {
 	w.warnings.add("run the SQL of --sync first, because the sinks create no tables")
 	w.warnings.add("a sink that starts late, after pulsar.hold has ended, lacks the older rows, and a new column stays NULL in them; " +
-		"after this script, run this, with --tables to limit it: " + errcode.Command("snapshot start", "", "--destination", w.Destination, "--sinks", w.Sink.Name))
+		"after this script, run this, with --tables to limit it: " + errcode.Command("snapshot start", "", "--destination", w.Destination, "--sink", w.Sink.Name))
 }
 
 // PulsarColumns lists the key columns, or the others.

@@ -145,7 +145,7 @@ func (b *Builder) Decided(t *binlog.TableMap) (*binlog.StopError, error) {
 	}
 	return &binlog.StopError{
 		Code: errcode.SchemaRowsSkipped, Problem: "rows with this definition could not be decoded earlier and are still skipped", OfTable: true,
-		Fix: "to read new rows again, stop binlogmq and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
+		Fix: "to read new rows again, stop binlogmq and run: " + forgetCommand(n),
 	}, nil
 }
 

@@ -43,7 +43,7 @@ func (v *View) passed(n tablename.Name, definition []byte) (bool, error) {
 			return false, &binlog.StopError{
 				Code:    errcode.SchemaSkipConflict,
 				Problem: fmt.Sprintf("rows were skipped on another server from %s:%d, without GTIDs", from.File, from.Offset),
-				Fix:     "read from the previous server until every sink is past those rows, shut down gracefully, and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
+				Fix:     "read from the previous server until every sink is past those rows, shut down gracefully, and run: " + forgetCommand(n),
 			}
 		}
 		if d.begun(&here) && !d.over(&here) && (d.By == nil || d.By.place() != v.said) {

@@ -4,6 +4,8 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
 // completed fits a definition that was read with column-level grants to the
@@ -12,11 +14,11 @@ func (b *Builder) completed(t *event.Table, def *ddl.Table, hides hiding) (*ddl.
 	if !def.Incomplete() {
 		return def, nil
 	}
-	forget := ", then run: binlogmq schema forget --table " + errcode.ShellWord(t.FullName())
+	forget := ", then run: " + forgetCommand(tablename.Name{Schema: t.Schema, Table: t.Name})
 	full := def.Completed(len(t.Columns), hides != hidesAll)
 	switch {
 	case b.opt.Narrowed == nil || !b.opt.Narrowed(t):
-		return nil, stop(errcode.SchemaMismatch, "the table has column-level grants, but no column rule of the destination",
+		return nil, stop(errcode.SchemaMismatch, "the table has column-level grants, but no column rule of the pipeline",
 			"restore the rule, or grant SELECT on the whole table", nil)
 	case def.KeyUnreadable():
 		return nil, stop(errcode.SourcePrivilegeMissing, "the account lacks SELECT on a column of the primary key", "grant it"+forget, nil)
@@ -25,4 +27,9 @@ func (b *Builder) completed(t *event.Table, def *ddl.Table, hides hiding) (*ddl.
 			"grant SELECT on the whole table, or set binlog_row_metadata=FULL"+forget, nil)
 	}
 	return full, nil
+}
+
+// forgetCommand returns the command that deletes a table's saved definition.
+func forgetCommand(n tablename.Name) string {
+	return "binlogmq schema forget --tables " + errcode.ShellWord(tablefilter.JoinList(tablefilter.Literal(n)))
 }

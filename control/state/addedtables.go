@@ -89,7 +89,7 @@ func (d *Destination) requestTables(ctx context.Context, reason string, tables, 
 
 // SnapshotCommand returns the command that publishes the rows of added tables.
 func SnapshotCommand(configPath, destination, sink string, added []string) string {
-	return fmt.Sprintf("%s --destination %s --sinks %s --tables %s",
+	return fmt.Sprintf("%s --destination %s --sink %s --tables %s",
 		errcode.Command("snapshot start", configPath), destination, sink, errcode.ShellQuote(tablefilter.JoinList(added...)))
 }
 

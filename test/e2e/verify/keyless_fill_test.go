@@ -84,7 +84,7 @@ func TestKeylessTableGetsOneSnapshot(t *testing.T) {
 
 		t.Log("the sink becomes a mirror")
 		out := p.reloadSinks(p.sinkNamed(name, eagerMirror+", tables: [$DB.idle, $DB.busy]"), other)
-		p.expectText(out, promise+"$DB.idle:", refusal+"$DB.busy;", "--sinks "+name+" --tables '$DB.busy'")
+		p.expectText(out, promise+"$DB.idle:", refusal+"$DB.busy;", "--sink "+name+" --tables '$DB.busy'")
 		p.awaitSnapshots(2)
 
 		t.Log("it gains tables")
