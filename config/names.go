@@ -28,7 +28,7 @@ func (c *Config) OmitsName(destination string) bool {
 	return destination == c.origin.defaultNames.implied
 }
 
-// Kind returns "kafka", "pulsar" or "file". It is also the default name of a destination's only sink.
+// Kind returns "kafka", "pulsar" or "file". It is also the default name of a destination's only sink of that kind.
 func (s *Sink) Kind() string {
 	switch {
 	case s.Kafka != nil:
@@ -39,9 +39,19 @@ func (s *Sink) Kind() string {
 	return "file"
 }
 
-// defaultName names the entry at key, if it is the only one of its list. With several entries, a
+// sinksOfKind counts the destination's sinks of one kind.
+func (d *Destination) sinksOfKind(kind string) (n int) {
+	for i := range d.Sinks {
+		if d.Sinks[i].Kind() == kind {
+			n++
+		}
+	}
+	return n
+}
+
+// defaultName names the entry at key, if no other of its kind is in the list. Among several, a
 // default could give one of them the cursor of another, so each needs an explicit name.
-func (r *report) defaultName(key string, name *string, fallback string, entries int) {
+func (r *report) defaultName(key string, name *string, fallback, kind string, entries int) {
 	key += ".name"
 	switch {
 	case *name != "":
@@ -49,7 +59,7 @@ func (r *report) defaultName(key string, name *string, fallback string, entries 
 	case entries == 1:
 		*name = fallback
 	default:
-		r.unreadable(key, "required, because the list has several entries").
-			withFix("name each. If this one has run alone, it keeps its cursor with name: " + fallback)
+		r.unreadable(key, "required, because the list has several "+kind+"s").
+			withFix("name each. If this one has run alone, it keeps its position with name: " + fallback)
 	}
 }

@@ -52,17 +52,31 @@ func TestDefaultNameNeedsNoSecret(t *testing.T) {
 	}
 }
 
+func TestSinksOfDifferentKindsNeedNoNames(t *testing.T) {
+	cfg, err := edited("false}]", "false}, {file: {path: f}}, {name: orders, kafka: {brokers: k}, mirror: false}]")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sinks := cfg.Destinations[0].Sinks
+	if got := fmt.Sprintln(sinks[0].Name, sinks[1].Name, sinks[2].Name); got != "pulsar file orders\n" {
+		t.Errorf("the names are %s", got)
+	}
+	if _, err := edited("false}]", "false}, {name: pulsar, file: {path: f}}]"); !strings.Contains(fmt.Sprint(err), "sinks[1].name") {
+		t.Errorf("a name that is another sink's default: %v", err)
+	}
+}
+
 func TestSecondEntryNeedsTheNameOfTheFirst(t *testing.T) {
 	alone, err := edited()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ end, second, key, first string }{
-		{"false}]", "false}, {name: more, file: {path: f}}]", "destinations[0].sinks[0].name", "pulsar: {"},
+		{"false}]", "false}, {name: more, pulsar: {url: 'pulsar://other'}, mirror: false}]", "destinations[0].sinks[0].name", "pulsar: {"},
 		{"false}]", "false}]\n  - {name: more, source: 'mysql://u@db/crm'}", "destinations[0].name", "start: "},
 	} {
 		_, err := edited(c.end, c.second)
-		problem, line, _ := strings.Cut(fmt.Sprint(err), "keeps its cursor with ")
+		problem, line, _ := strings.Cut(fmt.Sprint(err), "keeps its position with ")
 		if !strings.Contains(problem, c.key+": required") || strings.Contains(line, "\n") {
 			t.Fatalf("got %v, want one error for %s", err, c.key)
 		}

@@ -49,7 +49,7 @@ func (r *report) normalize(c *Config) {
 		if d.Name == "" {
 			names.implied = destinationName(database)
 		}
-		r.defaultName(key, &d.Name, destinationName(database), len(c.Destinations))
+		r.defaultName(key, &d.Name, destinationName(database), "pipeline", len(c.Destinations))
 		if database != "" && namesNoTables {
 			r.noteURLDatabase(d.Name, database)
 		}
@@ -65,7 +65,7 @@ func (r *report) normalize(c *Config) {
 		}
 		for j := range d.Sinks {
 			s := &d.Sinks[j]
-			r.defaultName(indexKey(key+".sinks", j), &s.Name, s.Kind(), len(d.Sinks))
+			r.defaultName(indexKey(key+".sinks", j), &s.Name, s.Kind(), s.Kind()+" sink", d.sinksOfKind(s.Kind()))
 			if s.TimeZone != "" { // see OmitsTimeZone
 				r.normalizeZone(indexKey(key+".sinks", j)+".time_zone", &s.TimeZone)
 			}

@@ -2,8 +2,8 @@ package config
 
 // Sink publishes a destination's changes to Kafka, Pulsar or a file.
 type Sink struct {
-	// Identifies the cursor and the producer, so a renamed sink is a new one. If there are several sinks, each needs one.
-	// Give the first its default, so that it keeps its cursor.
+	// Identifies the saved position and the producer, so a renamed sink is a new one. Sinks of the same kind each need one.
+	// Give the first its default, so that it keeps its position.
 	// Default: its kind: kafka, pulsar or file.
 	Name string `yaml:"name" effect:"messages"`
 	// Publish to [Kafka](#kafka).

@@ -85,7 +85,7 @@ func TestPrintedNamesKeepTheCursorOfALoneEntry(t *testing.T) {
 		f.insert(fmt.Sprintf("(%d, 'sent')", 3+i))
 		text += added.entry
 		f.write("config.yaml", text)
-		_, advice, _ := strings.Cut(f.expect(2, "keeps its cursor", "run", "--once"), "keeps its cursor")
+		_, advice, _ := strings.Cut(f.expect(2, "keeps its position", "run", "--once"), "keeps its position")
 		name := regexp.MustCompile(`name: [\w-]+`).FindString(advice)
 		text = strings.Replace(text, added.lone, name+"\n"+added.indent+added.lone, 1)
 		f.write("config.yaml", text)
