@@ -65,7 +65,7 @@ port. Their token is in a private file next to it. An existing token is kept.`,
 			return a.initialize(cmd.Context(), &o)
 		},
 	}
-	o.register(cmd, "canal-json", "canal-protobuf", "maxwell", "debezium", "flat", "avro")
+	o.register(cmd, "maxwell", "debezium", "canal-json", "canal-protobuf", "flat", "avro")
 	f := cmd.Flags()
 	f.StringVar(&o.url, "source", "", "source `URL`: mysql://user@host:port/database")
 	f.StringVar(&o.kafka, "kafka", "", "publish to these comma-separated Kafka `brokers`")
@@ -130,10 +130,6 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	}
 	if err := a.writeInitFiles(cfg, o.target, o.chooseTimeZone(ctx, &cfg.Destinations[0])); err != nil {
 		return err
-	}
-	if strings.HasPrefix(o.format, "canal-") {
-		fmt.Fprintf(a.errs, "%s publishes ENUM and SET values as numbers. For labels, add\n\"%s: {enum: label}\" to the sink, or use --format maxwell, as tail does.\n",
-			o.format, strings.ReplaceAll(o.format, "-", "_"))
 	}
 	a.printInitWarnings(cfg, !o.noCheck)
 	switch {
@@ -264,10 +260,7 @@ func (a *app) interview(ctx context.Context, o *initOptions) (err error) {
 	case "file":
 		ask("File", "changes.jsonl", set(&o.file))
 	}
-	if err == nil && o.format == "canal-json" {
-		fmt.Fprintln(a.errs, "Suggested format: maxwell, as tail prints it, with typed values and ENUM labels.")
-	}
-	ask("Format: canal-json, canal-protobuf, maxwell, debezium, flat or avro", o.format, func(answer string) error {
+	ask("Format: maxwell, debezium, canal-json, canal-protobuf, flat or avro", o.format, func(answer string) error {
 		if o.format = answer; answer == "avro" {
 			return nil // it may need the next answer
 		}

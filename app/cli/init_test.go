@@ -53,6 +53,13 @@ func runInit(t *testing.T, path string, flags ...string) (cfg *config.Config, ou
 	return cfg, out + errs
 }
 
+func TestInitWritesMaxwellByDefault(t *testing.T) {
+	cfg, out := runInit(t, filepath.Join(t.TempDir(), "config.yaml"), "--kafka", "k")
+	if codec := cfg.Destinations[0].Sinks[0].Codec; codec != "maxwell" || strings.Contains(out, "--format") {
+		t.Errorf("the codec is %s, and init printed:\n%s", codec, out)
+	}
+}
+
 func TestInitMirror(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for broker, flags := range map[string]string{"kafka": "--kafka localhost", "pulsar": "--pulsar localhost --pulsar-admin localhost:8080"} {

@@ -42,7 +42,7 @@ func newMirror(t *testing.T, db *testenv.Server, database, prefix string) *mirro
 		file: filepath.Join(t.TempDir(), "config.yaml"), admin: process.FreeAddress(t),
 	}
 	source := fmt.Sprintf("mysql://%s:%s@%s/%s", db.ReplUser, db.ReplPassword, db.Addr, database)
-	process.Command(t, "init", source, "--mirror", "--kafka", m.kafka.Bootstrap[0], "--name", prefix+database, "--admin", m.admin, "-c", m.file).Expect(0)
+	process.Command(t, "init", source, "--mirror", "--format", "canal-json", "--kafka", m.kafka.Bootstrap[0], "--name", prefix+database, "--admin", m.admin, "-c", m.file).Expect(0)
 	text, err := os.ReadFile(m.file)
 	if err == nil {
 		err = os.WriteFile(m.file, []byte(strings.Replace(string(text), `topic: "`, `topic: "`+prefix, 1)), 0o600)

@@ -59,7 +59,7 @@ func TestQuietStart(t *testing.T) {
 	}
 
 	screen := sh.onTerminal(0, sourceURL(db, table)+"\nt,!typo\n\n\n", "init", "--kafka", broker, "--admin", listen)
-	holds(t, "init", screen, "Suggested format: maxwell", "canal_json: {enum: label}", "matches no table", "http://"+listen, "binlogmq run")
+	holds(t, "init", screen, "[maxwell]", "matches no table", "http://"+listen, "binlogmq run")
 	lacks(t, "init", screen, "  ok  ", "gtid_mode", "replication factor")
 	checkIsShort()
 	holds(t, "check --verbose", sh.onTerminal(0, "", "check", "--verbose"), "bounded at", "gtid_mode=ON;")

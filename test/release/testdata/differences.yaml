@@ -23,3 +23,7 @@ files:
   - at: ["init * --snapshot *: file.destinations.0.sinks.0.mirror"]
     now: "false"
     accepted: The file says that its sink is a change log, so it promises no copy.
+  - at: ["init *: file.destinations.0.sinks.0.codec"]
+    was: '*canal-json*'
+    now: '*maxwell*'
+    accepted: New pipelines publish typed values and ENUM labels, as tail prints them.
