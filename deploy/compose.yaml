@@ -12,10 +12,8 @@ destinations:
       - name: orders
         kafka: { brokers: ["kafka:9092"], topics: { partitions: 3 } }
         codec: canal-json
-        topic: "{schema}.{table}"
       - name: audit
         pulsar: { url: "pulsar://pulsar:6650", admin_url: "http://pulsar:8080", topics: { partitions: 2 } }
         codec: maxwell
-        topic: "persistent://public/default/{schema}.{table}"
 meta: { file: { directory: /data } }
 admin: { listen: "0.0.0.0:8088", token: "${ADMIN_TOKEN}" }

@@ -2,7 +2,7 @@
 #   sudo -u binlogmq binlogmq check --config /etc/binlogmq/config.yaml
 #   sudo systemctl enable --now binlogmq
 # Run status, recover and the other commands in the same way as check.
-# /usr/share/doc/binlogmq/config.yaml.example shows every key.
+# docs/reference/configuration.md describes every key.
 destinations:
   - name: shop
     source:
@@ -11,8 +11,7 @@ destinations:
       password_file: /etc/binlogmq/mysql-password
     tables: ["shop.*"]
     sinks:
-      - name: kafka
-        kafka:
+      - kafka:
           brokers: 127.0.0.1:9092
 meta:
   file:

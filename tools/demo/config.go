@@ -24,16 +24,12 @@ destinations:
       password: repl
     tables: ["shop.*"]
     sinks:
-      - name: kafka
-        kafka: { brokers: ["{{.Kafka}}"], topics: { partitions: 3 } }
+      - kafka: { brokers: ["{{.Kafka}}"], topics: { partitions: 3 } }
         codec: maxwell
-        topic: "{schema}.{table}"
         mirror: true
         auto_repair: { delay: 1s }
-      - name: pulsar
-        pulsar: { url: "{{.PulsarURL}}", admin_url: "{{.PulsarAdmin}}", topics: { partitions: 2 } }
+      - pulsar: { url: "{{.PulsarURL}}", admin_url: "{{.PulsarAdmin}}", topics: { partitions: 2 } }
         codec: maxwell
-        topic: "persistent://public/default/{schema}.{table}"
         mirror: true
         auto_repair: { delay: 1s }
 meta: { file: { directory: "{{.Dir}}" } }
