@@ -15,7 +15,7 @@ builds:
     ldflags: ["-s -w -X main.version={{ .Version }}"]
 
 snapshot:
-  version_template: '{{ envOrDefault "DIST_VERSION" "1.0.0" }}'
+  version_template: '{{ envOrDefault "DIST_VERSION" "1.1.0" }}'
 
 archives:
   - files:

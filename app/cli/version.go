@@ -13,7 +13,7 @@ import (
 
 // release is the version of this source. The Makefile reads this line, and
 // TestFilesNameTheRelease lists the files that repeat it.
-const release = "1.0.0"
+const release = "1.1.0"
 
 // Version is the version that the binary was linked with, if any.
 var Version string
