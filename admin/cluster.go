@@ -110,7 +110,7 @@ func (p peers) forward(w http.ResponseWriter, q *http.Request, destination strin
 	liftDeadline(w)
 	response, err := p.client.Call(q.Context(), owner, request)
 	if err != nil {
-		refuse(w, fmt.Errorf("destination %s: %w", destination, err))
+		refuse(w, fmt.Errorf("pipeline %s: %w", destination, err))
 		return true
 	}
 	answer(w, response.Status, json.RawMessage(response.Body))

@@ -92,7 +92,7 @@ func requireAgreement(replies []*reply[ReloadResult]) error {
 		lines = append(lines, fmt.Sprintf("%q", names))
 	}
 	slices.Sort(lines)
-	return errcode.ClusterSettingsDiffer.Errorf("%w, so nothing was changed: the destinations' settings differ between the nodes %s", ErrOrder, strings.Join(lines, " and "))
+	return errcode.ClusterSettingsDiffer.Errorf("%w, so nothing was changed: the pipelines' settings differ between the nodes %s", ErrOrder, strings.Join(lines, " and "))
 }
 
 func mergeReloads(replies []*reply[ReloadResult], view cluster.View) ReloadResult {

@@ -36,9 +36,9 @@ func sinkValue(f func(*Sink) int64) func(*Sink) (float64, bool) {
 
 // Metrics lists every destination and sink metric.
 var Metrics = []Metric{
-	{Name: "binlogmq_destination_up", Help: "1 if the destination has no error, and the source has every binlog that a cursor needs, even that of a paused sink.",
+	{Name: "binlogmq_destination_up", Help: "1 if the pipeline has no error, and the source has every binlog that a saved position needs, even that of a paused sink.",
 		dest: func(d *Destination) (float64, bool) { return flag(d.up()), true }},
-	{Name: "binlogmq_lease_owner", Help: "1 if this process owns the destination. The sum over all nodes should be 1.",
+	{Name: "binlogmq_lease_owner", Help: "1 if this process owns the pipeline. The sum over all nodes should be 1.",
 		dest: func(d *Destination) (float64, bool) { return flag(d.Owner), true }},
 	{Name: "binlogmq_lease_epoch", Help: "Term of this process's current or last lease, which rises with each new owner; 0 with file state.",
 		dest: always(func(d *Destination) int64 { return d.Epoch })},
@@ -75,7 +75,7 @@ var Metrics = []Metric{
 		dest: func(d *Destination) (float64, bool) { return d.LagSeconds, !d.LagUnknown }},
 	{Name: "binlogmq_lag_bytes", Help: "Binlog bytes not read yet; absent while unknown.",
 		dest: func(d *Destination) (float64, bool) { return float64(d.LagBytes), d.LagKnown }},
-	{Name: "binlogmq_binlog_retention_seconds", Help: "Time until the source may purge a binlog that a cursor needs, measured each minute; absent if unknown or unlimited.", Float: true,
+	{Name: "binlogmq_binlog_retention_seconds", Help: "Time until the source may purge a binlog that a saved position needs, measured each minute; absent if unknown or unlimited.", Float: true,
 		dest: func(d *Destination) (float64, bool) {
 			if d.Retention == nil {
 				return 0, false
@@ -98,7 +98,7 @@ var Metrics = []Metric{
 		dest: snapshot(func(s *Snapshot) int64 { return s.Done })},
 	{Name: "binlogmq_snapshot_rows", Help: "Rows emitted by the current snapshot.",
 		dest: snapshot(func(s *Snapshot) int64 { return s.Rows })},
-	{Name: "binlogmq_snapshot_pending_chunks", Help: "Snapshot chunks retained until every cursor has passed them.",
+	{Name: "binlogmq_snapshot_pending_chunks", Help: "Snapshot chunks retained until every saved position has passed them.",
 		dest: snapshot(func(s *Snapshot) int64 { return s.Chunks })},
 	{Name: "binlogmq_snapshot_pending_bytes", Help: "Size of the retained snapshot chunks in the state store.",
 		dest: snapshot(func(s *Snapshot) int64 { return s.Bytes })},
@@ -150,7 +150,7 @@ var Metrics = []Metric{
 		sink: sinkValue(func(s *Sink) int64 { return s.Behind })},
 	{Name: "binlogmq_sink_lag_seconds", Help: "Age of the sink's oldest unacknowledged change; 0 when caught up, and absent while unknown.", Float: true,
 		sink: func(s *Sink) (float64, bool) { return s.LagSeconds, !s.LagUnknown }},
-	{Name: "binlogmq_sink_cursor_age_seconds", Help: "Time since the cursor was saved, if it has moved since; otherwise 0. It grows while the state store fails.", Float: true,
+	{Name: "binlogmq_sink_cursor_age_seconds", Help: "Time since the position was saved, if it has moved since; otherwise 0. It grows while the state store fails.", Float: true,
 		sink: func(s *Sink) (float64, bool) { return s.CursorAge, true }},
 	{Name: "binlogmq_sink_catching_up", Help: "1 while the sink catches up with a binlog reader of its own.",
 		sink: func(s *Sink) (float64, bool) { return flag(s.CatchingUp), true }},

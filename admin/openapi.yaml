@@ -348,7 +348,7 @@ components:
         - 400: invalid request or configuration
         - 401: missing or wrong token
         - 403: read-only, or the listener has no token
-        - 404: no such destination, sink or snapshot
+        - 404: no such pipeline, sink or snapshot
         - 409: another node owns the destination, or its state does not allow the change
         - 413: body above 1 MiB
         - 429: 16 snapshots are already queued

@@ -143,9 +143,9 @@ func snapshotHandlers(mux *router, report func() Report, s Snapshots, log *slog.
 		i := slices.IndexFunc(r.Destinations, func(d Destination) bool { return d.Name == name })
 		switch {
 		case i < 0:
-			refuse(w, fmt.Errorf("destination %q: %w", name, ErrUnknown))
+			refuse(w, fmt.Errorf("pipeline %q: %w", name, ErrUnknown))
 		case r.Destinations[i].Snapshot == nil:
-			refuse(w, errcode.Errorf("destination %s: %w", name, ErrElsewhere).WithFixf("send the request to its owner (%s)", cmp.Or(r.Destinations[i].OwnerNode, "none yet")))
+			refuse(w, errcode.Errorf("pipeline %s: %w", name, ErrElsewhere).WithFixf("send the request to its owner (%s)", cmp.Or(r.Destinations[i].OwnerNode, "none yet")))
 		default:
 			answer(w, http.StatusOK, r.Destinations[i].Snapshot)
 		}

@@ -434,7 +434,7 @@ func TestStopI3(t *testing.T) {
 	if _, ok := errors.AsType[*encode.StopError](err); !ok {
 		t.Fatalf("Run returned %v", err)
 	}
-	for _, want := range []string{"destination d", "sink s", "table shop.", "position log.1:", "cannot be said", "fix: "} {
+	for _, want := range []string{"pipeline d", "sink s", "table shop.", "position log.1:", "cannot be said", "fix: "} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error lacks %q: %v", want, err)
 		}

@@ -43,7 +43,7 @@ func PlanEpoch(st *State, at event.Position, now EpochFacts) (EpochPlan, error) 
 	case st.Deployment != "" && now.Deployment != "" && st.Deployment != now.Deployment:
 		if !st.Clean {
 			// The broker takes the sink for another producer, and would not drop what it repeats.
-			return plan, stop(errcode.SinkReplayRequired, fmt.Errorf("deployment %s may have published messages after the cursor", st.Deployment), unfinishedRemedy)
+			return plan, stop(errcode.SinkReplayRequired, fmt.Errorf("deployment %s may have published messages after the saved position", st.Deployment), unfinishedRemedy)
 		}
 		plan.Reason, plan.Continuation = "the deployment changed", sink.Moved
 	case st.Fingerprint == elsewhereFingerprint, now.Fingerprint != "" && st.Fingerprint != now.Fingerprint && !st.upgradesTo(now.Fingerprint):
@@ -65,7 +65,7 @@ func PlanEpoch(st *State, at event.Position, now EpochFacts) (EpochPlan, error) 
 	case plan.Reconcile && !now.Readable:
 		return plan, cannotReconcile("the sink cannot read its topics")
 	case plan.Reconcile && !st.Identifiable(at):
-		return plan, cannotReconcile("the source has no GTIDs at the cursor")
+		return plan, cannotReconcile("the source has no GTIDs at the saved position")
 	}
 	return plan, nil
 }

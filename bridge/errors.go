@@ -58,7 +58,7 @@ func held(err error, ordinal int64) error {
 // ErrUnfinished is wrapped by a StopError when the sink's configuration changed
 // while the broker may hold messages after the cursor, and they were not first
 // replayed with the old configuration.
-var ErrUnfinished = errors.New("the output settings changed while messages after the cursor may already be published")
+var ErrUnfinished = errors.New("the output settings changed while messages after the saved position may already be published")
 
 // permanent is implemented by sink errors that a retry cannot fix.
 type permanent interface{ Permanent() bool }
@@ -79,7 +79,7 @@ func (o *Options) final(err error) error {
 		return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Fix: sinkRemedy(err)}
 	}
 	if errors.Is(err, server.ErrFenced) { // I8
-		return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Fix: "another process owns the destination; stop one of the two"}
+		return &encode.StopError{Destination: o.Destination, Sink: o.Name, Err: err, Fix: "another process owns the pipeline; stop one of the two"}
 	}
 	for _, e := range []error{server.ErrStopped, server.ErrNotSubscribed, server.ErrUnknownDestination} {
 		if errors.Is(err, e) {

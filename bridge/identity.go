@@ -146,7 +146,7 @@ func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
 	case id.rolledBack(st, found):
 		err = id.rollbackError(st, found)
 	case st != nil && st.Marked && found.stateID != st.ID && found.source == own.source:
-		err = stop(errcode.SinkIdentityConflict, errors.New("another process with separate state publishes under the same deployment, destination and sink name"),
+		err = stop(errcode.SinkIdentityConflict, errors.New("another process with separate state publishes under the same deployment, pipeline and sink name"),
 			"stop the other process")
 	}
 	return found, id.o.final(err)
@@ -156,7 +156,7 @@ func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
 func (id *identity) unexpectedMarker(ctx context.Context, found, own marker) error {
 	o := id.o.Identity
 	if found.source != own.source && o.HasNewTopics != nil && o.HasNewTopics(ctx) {
-		return stop(errcode.SinkNameTaken, errors.New("another pipeline, with another source or other tables, has the same deployment, destination and sink name at this broker"),
+		return stop(errcode.SinkNameTaken, errors.New("another pipeline, with another source or other tables, has the same deployment, pipeline and sink name at this broker"),
 			o.RenameFix)
 	}
 	return stop(errcode.SinkStateLost, errors.New("the broker shows that this sink has run before, but its saved state is missing; starting here could skip changes"),

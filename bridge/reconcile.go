@@ -100,7 +100,7 @@ var (
 	ErrNoHeaders = errors.New("cannot reconcile messages without the headers gtid and row")
 	// ErrTooMuch is wrapped by the error for topics with too many changes to
 	// track in memory.
-	ErrTooMuch = errors.New("too many published transactions after the cursor to reconcile")
+	ErrTooMuch = errors.New("too many published transactions after the saved position to reconcile")
 )
 
 // reconciler reads the topics during a reconciliation.

@@ -111,7 +111,7 @@ func (b *Bridge) readCursor(ctx context.Context) (cursor event.Cursor, st *State
 		return cursor, nil, fmt.Errorf("rollback: %w", err)
 	}
 	if cursor, err = b.o.Client.Cursor(ctx); err != nil {
-		return cursor, nil, fmt.Errorf("read the cursor: %w", err)
+		return cursor, nil, fmt.Errorf("read the saved position: %w", err)
 	}
 	if st, err = ParseState(cursor.State); err != nil {
 		return cursor, nil, stop(errcode.SinkStateUnreadable, err, "run the version that wrote it, or restore the state from a backup")
@@ -169,7 +169,7 @@ func (s *State) leaveAtLeastOnce(now *Recipe) {
 // explainRefusal adds the reason for a new epoch to an error of restore.
 func explainRefusal(err error, st *State, changed bool) error {
 	if st != nil && st.Fingerprint == elsewhereFingerprint {
-		err = fmt.Errorf("the source server changed and may order the transactions after the cursor differently: %w", err)
+		err = fmt.Errorf("the source server changed and may order the transactions after the saved position differently: %w", err)
 	}
 	if changed {
 		err = otherVersion(err, st)

@@ -179,19 +179,19 @@ func ParseState(b []byte) (*State, error) {
 		Version int `json:"v"`
 	}
 	if err := json.Unmarshal(b, &v); err != nil {
-		return nil, fmt.Errorf("bridge: state in the cursor cannot be read: %w", err)
+		return nil, fmt.Errorf("bridge: state in the saved position cannot be read: %w", err)
 	}
 	if v.Version < 1 || v.Version > stateVersion {
-		return nil, fmt.Errorf("bridge: state in the cursor has version %d, this program supports up to version %d", v.Version, stateVersion)
+		return nil, fmt.Errorf("bridge: state in the saved position has version %d, this program supports up to version %d", v.Version, stateVersion)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields() // a field that we would lose with the next write
 	s := new(State)
 	if err := d.Decode(s); err != nil {
-		return nil, fmt.Errorf("bridge: state in the cursor cannot be read: %w", err)
+		return nil, fmt.Errorf("bridge: state in the saved position cannot be read: %w", err)
 	}
 	if s.Epoch < 1 || s.Offset < 0 || s.Fingerprint == "" {
-		return nil, fmt.Errorf("bridge: state in the cursor is corrupt: epoch %d, offset %d, fingerprint %q", s.Epoch, s.Offset, s.Fingerprint)
+		return nil, fmt.Errorf("bridge: state in the saved position is corrupt: epoch %d, offset %d, fingerprint %q", s.Epoch, s.Offset, s.Fingerprint)
 	}
 	if separate {
 		s.Sink = bytes.Clone(sinkState)

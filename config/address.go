@@ -130,7 +130,7 @@ func (r *report) captureDatabase(key, database string, d *Destination) {
 	} else if f, err := tablefilter.New(d.Tables); err == nil && !slices.Equal(f.Schemas(), []string{database}) {
 		hint := "tables decides what is captured; remove the database from the URL"
 		if d.Name == "" {
-			hint += ", and keep the destination's name with name: " + destinationName(database)
+			hint += ", and keep the pipeline's name with name: " + destinationName(database)
 		}
 		r.warn(key, "database in the URL is ignored", hint)
 	}

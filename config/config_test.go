@@ -191,7 +191,7 @@ func TestDebeziumDefaults(t *testing.T) {
 func TestSnapshotsWithinTables(t *testing.T) {
 	in := minimal + "    tables: [\"shop.*\"]\n    snapshot: { tables: [\"other.*\", \"*.a\"], where: { shop.b: x > 1, other.c: x > 1 } }\n"
 	_, err := Parse([]byte(in), env(nil))
-	for _, want := range []string{"snapshot.tables: other.* is not in the destination's tables", "snapshot.where: other.c is not in the destination's tables"} {
+	for _, want := range []string{"snapshot.tables: other.* is not in the pipeline's tables", "snapshot.where: other.c is not in the pipeline's tables"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not reported: %v", want, err)
 		}

@@ -48,7 +48,7 @@ func (d *decoder) countListed(list *yaml.Node) bool {
 	if d.listed += len(list.Content); d.listed > maxListed {
 		d.budget = -1
 		d.problems = []problem{{code: errcode.ConfigTooLarge, line: list.Line,
-			text: fmt.Sprintf("more than %d destinations, sinks and rules", maxListed), fix: "use table patterns, or split the file between deployments"}}
+			text: fmt.Sprintf("more than %d pipelines, sinks and rules", maxListed), fix: "use table patterns, or split the file between deployments"}}
 	}
 	return d.budget >= 0
 }

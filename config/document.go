@@ -38,7 +38,7 @@ func (d *decoder) readDocument(data []byte, text string) *yaml.Node {
 	documents := yaml.NewDecoder(bytes.NewReader(data))
 	var first yaml.Node
 	if err := documents.Decode(&first); errors.Is(err, io.EOF) {
-		d.invalid("", "the file is empty").withFix("add destinations, or create a file with: binlogmq init")
+		d.invalid("", "the file is empty").withFix("add pipelines, or create a file with: binlogmq init")
 		return nil
 	} else if err != nil {
 		d.record(syntaxProblem(err, lines))

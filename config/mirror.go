@@ -122,7 +122,7 @@ func (r *report) requireKind(key string, s *Sink, d *Destination) {
 func (r *report) warnMirror(key string, s *Sink) {
 	const message = "setting keeps a mirror from converging"
 	if s.AutoRepair == nil {
-		r.warn(key+".auto_repair", message, "nothing fills or repairs the topics; remove the key")
+		r.warn(key+".auto_repair", message, "nothing repairs the topics; remove the key")
 	}
 	if s.Key != "primary_key" {
 		r.warn(key+".key", message, "messages do not identify their rows; remove the key")

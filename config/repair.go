@@ -65,6 +65,6 @@ func (r *report) checkAutoRepair(key string, a *AutoRepair) {
 	r.require(isShare || err == nil, key+".max_deletes", "%q is not valid; expected a percentage up to 100%%, such as 10%%, or a number of keys", a.MaxDeletes)
 	share, isShare := parsePercent(a.Load)
 	r.require(isShare && share >= 0.01, key+".load", "%q is not valid; expected a percentage from 1%% to 100%%", a.Load)
-	r.require(a.Every.Value() == 0 || a.Every.Value() >= time.Second, key+".every", "must be at least 1s, or 0 for no audits")
+	r.require(a.Every.Value() == 0 || a.Every.Value() >= time.Second, key+".every", "must be at least 1s, or 0 for no regular comparisons")
 	r.require(a.TempBytes >= 1<<20, key+".temp_bytes", "must be at least 1MiB")
 }

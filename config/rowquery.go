@@ -41,7 +41,7 @@ func (r *report) checkRowQuery(key string, s *Sink, d *Destination) {
 	r.require(length > 0, format+"row_query_max_length", "must be positive, or 0 for no limit")
 	const conflict = "a statement would show the values that the %s's %s hide"
 	const fix = "remove the key, or publish statements from another "
-	r.require(len(d.Columns) == 0, format+option, conflict, "destination", "column rules").withFix(fix + "destination")
+	r.require(len(d.Columns) == 0, format+option, conflict, "pipeline", "column rules").withFix(fix + "pipeline")
 	r.require(len(s.Columns) == 0, format+option, conflict, "sink", "column rules").withFix(fix + "sink")
 	r.require(len(s.Filters) == 0, format+option, conflict, "sink", "filters").withFix(fix + "sink")
 }

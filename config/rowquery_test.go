@@ -14,7 +14,7 @@ func TestRowQueryRefusesRules(t *testing.T) {
 	)
 	for _, c := range []struct{ sink, destination, want string }{
 		{maxwell + columns, "", "sink's column rules"},
-		{maxwell, columns, "destination's column rules"},
+		{maxwell, columns, "pipeline's column rules"},
 		{maxwell + "filters: [{table: a.b, where: c > 1}]", "", "sink's filters"},
 		{"codec: avro, avro: {registry: {url: 'a:1'}}, debezium: {include.query: true}, " + columns, "", "debezium.include.query:"},
 		{"codec: debezium, debezium: {include.query: true, row_query_max_length: -1}", "", "debezium.row_query_max_length:"},

@@ -33,7 +33,7 @@ func (r *report) require(ok bool, key, format string, args ...any) *problem {
 
 func (r *report) check(c *Config) {
 	r.checkName("deployment", c.Deployment, map[string]string{})
-	r.require(len(c.Destinations) > 0, "destinations", "at least one destination is required")
+	r.require(len(c.Destinations) > 0, "destinations", "at least one pipeline is required")
 	r.require(c.StopTimeout > 0, "stop_timeout", "must be positive")
 	if k := c.Canal; k != nil {
 		r.checkCanal("canal", k)
@@ -208,7 +208,7 @@ func (r *report) checkSnapshotScope(key string, patterns, conditioned, captured 
 					continue
 				}
 			}
-			r.require(r.full() || takes(tables, p), key, "%s is not in the destination's tables", p)
+			r.require(r.full() || takes(tables, p), key, "%s is not in the pipeline's tables", p)
 		}
 	}
 	check(key+".tables", patterns, func(f *tablefilter.Filter, p string) bool { return len(f.Outside([]string{p})) == 0 })

@@ -127,7 +127,7 @@ func (c *Connector) scanFrom(ctx context.Context, from event.Position, scan func
 	}
 	defer s.Close()
 	if from.GTIDs.IsEmpty() && !sv.WasNamed(from.ServerUUID) {
-		return fmt.Errorf("the cursor is from server %s, but the source is now %s", from.ServerUUID, sv.UUID)
+		return fmt.Errorf("the saved position is from server %s, but the source is now %s", from.ServerUUID, sv.UUID)
 	}
 	charsets, err := s.Charsets(ctx, sv)
 	if err != nil {

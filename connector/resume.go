@@ -102,5 +102,5 @@ func (r *reader) byFile() bool { return r.hideGTIDs || r.last.Suspended != nil }
 
 func (r *reader) stayByFile(before event.GTIDSet) {
 	logonce.Warn(r.c.log, "saved position has no GTIDs; using file and offset",
-		"hint", "to use GTIDs, set the cursor to its own file and offset; see binlogmq cursor set --help", "gtids", before.String())
+		"hint", "to use GTIDs, set the saved position to its own file and offset; see binlogmq cursor set --help", "gtids", before.String())
 }

@@ -481,7 +481,7 @@ func TestSchemaOfManyTenants(t *testing.T) {
 		var captured []string
 		if !alike {
 			captured = []string{"t1"}
-			f.expectStop(f.connector(), from, errcode.SchemaHistoryTooLarge, "several destinations")
+			f.expectStop(f.connector(), from, errcode.SchemaHistoryTooLarge, "several pipelines")
 			if !slices.ContainsFunc(f.connector().Check(t.Context()), func(x finding.Finding) bool {
 				return strings.Contains(x.Summary(), errcode.SchemaHistoryTooLarge.Tag())
 			}) {

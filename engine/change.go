@@ -127,5 +127,5 @@ func (c Change) withRow(r *event.Row, values *govalue.Converter) (_ Change, err 
 
 func unreadable(e *event.Event, err error) error {
 	return errcode.SinkEncodeFailed.Errorf("cannot decode a row of %s at %s:%d: %w", e.Table.FullName(), e.File, e.Start, err).
-		WithFix("exclude the column or the table from the destination")
+		WithFix("exclude the column or the table from the pipeline")
 }

@@ -31,7 +31,7 @@ func TestCheckListsKeysAndTopics(t *testing.T) {
 	s.exec("CREATE TABLE $.logs (line INT)")
 	out.Topic = "{table}"
 	expectFindings(t, newConfig(t, s.destination(out)), 0,
-		"key rule unique", "items: primary key (id), topic items", "users: unique key (email)", "logs: no key", "no cursor is saved")
+		"key rule unique", "items: primary key (id), topic items", "users: unique key (email)", "logs: no key", "no position is saved")
 	out.KeyRule, out.KeyColumns = config.KeyRuleLegacy, []config.KeyColumns{{Table: "*.logs", Columns: []string{"line"}}}
 	expectFindings(t, newConfig(t, s.destination(out)), 0, "key rule legacy", "users: no key", "logs: key_columns (line)")
 }

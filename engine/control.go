@@ -80,7 +80,7 @@ func (e *Engine) RestartSink(destination, sink string) error {
 	}
 	r := p.sink(sink)
 	if r == nil {
-		return fmt.Errorf("destination %s, sink %q: %w", destination, sink, admin.ErrUnknown)
+		return fmt.Errorf("pipeline %s, sink %q: %w", destination, sink, admin.ErrUnknown)
 	}
 	r.restart()
 	return nil
@@ -98,7 +98,7 @@ func (e *Engine) StartSnapshot(ctx context.Context, destination string, o admin.
 		return "", err
 	}
 	if err := p.source.CheckTables(ctx, o.Tables); err != nil {
-		return "", errcode.SnapshotRequestRejected.Errorf("destination %s: %w: %w", destination, admin.ErrOrder, err)
+		return "", errcode.SnapshotRequestRejected.Errorf("pipeline %s: %w: %w", destination, admin.ErrOrder, err)
 	}
 	if !e.current.Load().Admin.AllowSQLConditions {
 		mode := sync.OnceValue(func() string { return p.source.SQLMode(ctx) })
@@ -108,14 +108,14 @@ func (e *Engine) StartSnapshot(ctx context.Context, destination string, o admin.
 				err = p.source.CheckCondition(ctx, table, r.Where[table])
 			}
 			if err != nil {
-				return "", errcode.SnapshotRequestRejected.Wrap(fmt.Errorf("destination %s: %w: %w", destination, admin.ErrOrder, err))
+				return "", errcode.SnapshotRequestRejected.Wrap(fmt.Errorf("pipeline %s: %w: %w", destination, admin.ErrOrder, err))
 			}
 		}
 	}
 	if err = p.Snapshots.Order(ctx, r); errors.Is(err, snapshot.ErrQueueFull) {
-		return "", errcode.SnapshotQueueFull.Errorf("destination %s: %w: %w", destination, admin.ErrTooMany, err)
+		return "", errcode.SnapshotQueueFull.Errorf("pipeline %s: %w: %w", destination, admin.ErrTooMany, err)
 	} else if errors.Is(err, snapshot.ErrUnpublished) {
-		return "", fmt.Errorf("destination %s: %w: %w", destination, admin.ErrOrder, err)
+		return "", fmt.Errorf("pipeline %s: %w: %w", destination, admin.ErrOrder, err)
 	}
 	if err == nil {
 		state.LogOutboxesIn(e.log, p.currentConfig(), &r)
@@ -135,9 +135,9 @@ func (e *Engine) CancelSnapshot(ctx context.Context, destination, id string) err
 	}
 	switch queue := p.Snapshots.Status().Queue; {
 	case len(queue) == 0 && id == "":
-		return fmt.Errorf("destination %s: %w: %w", destination, admin.ErrUnknown, state.ErrNoSnapshot)
+		return fmt.Errorf("pipeline %s: %w: %w", destination, admin.ErrUnknown, state.ErrNoSnapshot)
 	case id != "" && !slices.ContainsFunc(queue, func(r snapshot.Request) bool { return r.ID == id }):
-		return fmt.Errorf("destination %s, snapshot %q: %w in the queue", destination, id, admin.ErrUnknown)
+		return fmt.Errorf("pipeline %s, snapshot %q: %w in the queue", destination, id, admin.ErrUnknown)
 	}
 	return p.Snapshots.Cancel(ctx, id)
 }
@@ -148,7 +148,7 @@ func (e *Engine) supervisor(destination string) (*supervisor, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("destination %q: %w", destination, admin.ErrUnknown)
+	return nil, fmt.Errorf("pipeline %q: %w", destination, admin.ErrUnknown)
 }
 
 // pipeline returns the pipeline of a destination that this process owns.
@@ -162,9 +162,9 @@ func (e *Engine) pipeline(destination string) (*pipeline, error) {
 	case stopped:
 		return nil, ErrClosed
 	case failed:
-		return nil, fmt.Errorf("destination %s: %w: %w", destination, admin.ErrElsewhere, now.err)
+		return nil, fmt.Errorf("pipeline %s: %w: %w", destination, admin.ErrElsewhere, now.err)
 	case standby:
-		return nil, errcode.Errorf("destination %s: %w", destination, admin.ErrElsewhere).
+		return nil, errcode.Errorf("pipeline %s: %w", destination, admin.ErrElsewhere).
 			WithFixf("send the request to its owner (%s)", cmp.Or(s.otherOwner(), "none yet"))
 	}
 	return now.pipeline, nil

@@ -166,7 +166,7 @@ func TestReloadRestartsOnlyWhatChanged(t *testing.T) {
 		cfg.Destinations = append(cfg.Destinations, other.destination(c))
 	})
 	for _, dryRun := range []bool{true, false} {
-		e.reload(admin.ReloadRequest{DryRun: dryRun}, "start sink "+s.name+"/b", "start destination "+other.name)
+		e.reload(admin.ReloadRequest{DryRun: dryRun}, "start sink "+s.name+"/b", "start pipeline "+other.name)
 	}
 	e.reload(admin.ReloadRequest{})
 	s.insert(1)
@@ -175,7 +175,7 @@ func TestReloadRestartsOnlyWhatChanged(t *testing.T) {
 	e.edit(func(cfg *config.Config, d *config.Destination) {
 		d.Sinks, cfg.Destinations = d.Sinks[1:], cfg.Destinations[:1]
 	})
-	e.reload(admin.ReloadRequest{Prune: true}, "stop destination "+other.name, "stop sink "+s.name+"/b", "delete the cursor of sink "+s.name+"/b")
+	e.reload(admin.ReloadRequest{Prune: true}, "stop pipeline "+other.name, "stop sink "+s.name+"/b", "delete the saved position of sink "+s.name+"/b")
 	s.insert(2)
 	awaitIDs(t, "1 2", a)
 	if all := e.Status().Destinations; publisher() != untouched || len(all) != 1 || len(all[0].Sinks) != 1 {
@@ -203,7 +203,7 @@ func TestAddedTablesAreSnapshottedAfterAPause(t *testing.T) {
 	awaitIDs(t, "1 2", b)
 
 	e.edit(func(_ *config.Config, d *config.Destination) { d.Tables = []string{s.name + ".*"} })
-	e.reload(admin.ReloadRequest{}, "restart destination "+s.name)
+	e.reload(admin.ReloadRequest{}, "restart pipeline "+s.name)
 	awaitIDs(t, "1", a)
 	must(t, e.Resume(ctx, s.name, ""))
 	awaitIDs(t, "1 2 9", a)
@@ -309,6 +309,6 @@ func TestTakeoverKeepsPausesAndNewerSettings(t *testing.T) {
 		change(cfg, d)
 		cfg.Destinations = append(cfg.Destinations, other.destination(c))
 	})
-	second.reload(admin.ReloadRequest{}, "start destination "+other.name)
+	second.reload(admin.ReloadRequest{}, "start pipeline "+other.name)
 	must(t, errors.Join(second.WaitReady(ctx, other.name), second.stop()))
 }

@@ -54,7 +54,7 @@ func (p *pipeline) whileHalted(ctx context.Context, id meta.Identity, apply edit
 	}
 	// A save that the server still retries would overwrite the change.
 	if slices.Contains(p.ring().Unsaved, id) {
-		return errcode.StateAccess.Errorf("%w: the cursor of %s cannot be saved", admin.ErrConflict, id).WithFix("see binlogmq status, and retry")
+		return errcode.StateAccess.Errorf("%w: the position of %s cannot be saved", admin.ErrConflict, id).WithFix("see binlogmq status, and retry")
 	}
 	defer p.retention.Store(nil)
 	return apply(p.executor)

@@ -138,7 +138,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		return nil, err
 	}
 	if opts.Once && !slices.ContainsFunc(cfg.Destinations, func(d config.Destination) bool { return len(d.Sinks) > 0 }) {
-		return nil, errcode.EngineIncomplete.New("no destination has a sink to publish to").WithFix("add a sink, or run without --once")
+		return nil, errcode.EngineIncomplete.New("no pipeline has a sink to publish to").WithFix("add a sink, or run without --once")
 	}
 	tempBytes, err := scratch.LimitFromEnv()
 	if err != nil {

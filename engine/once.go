@@ -116,7 +116,7 @@ func (c *completion) await(what string, done func() bool) error {
 			return now.err
 		}
 		if s.scope.stopping() {
-			return errcode.EngineIncomplete.Errorf("destination %s: interrupted while waiting for %s", s.name, what).WithFix("run the command again")
+			return errcode.EngineIncomplete.Errorf("pipeline %s: interrupted while waiting for %s", s.name, what).WithFix("run the command again")
 		}
 		if err := c.checkPipeline(); err != nil {
 			return err
@@ -125,7 +125,7 @@ func (c *completion) await(what string, done func() bool) error {
 			return nil
 		}
 		if c.progress.idle() > s.engine.oncePatience {
-			return errcode.EngineIncomplete.Errorf("destination %s: no progress for %v while waiting for %s", s.name, s.engine.oncePatience, what).
+			return errcode.EngineIncomplete.Errorf("pipeline %s: no progress for %v while waiting for %s", s.name, s.engine.oncePatience, what).
 				WithFix("remove the cause that the log names, and run the command again")
 		}
 	}
@@ -147,7 +147,7 @@ func (c *completion) checkPipeline() error {
 		err := r.failure()
 		switch {
 		case r.paused():
-			err = errcode.EngineIncomplete.Errorf("destination %s: sink %s is paused", p.Config.Name, r.cfg.Name).
+			err = errcode.EngineIncomplete.Errorf("pipeline %s: sink %s is paused", p.Config.Name, r.cfg.Name).
 				WithFix(errcode.Command("resume", p.engine.cfg.Path(), "--destination", p.Config.Name, "--sink", r.cfg.Name))
 		case err == nil && ring.Err != nil && r.status(ring, p.source.Status()).Behind <= 0:
 			err = p.showStop("", ring.Err, resultPatience)
@@ -179,7 +179,7 @@ func (c *completion) refusalOf(r *sinkRunner) error {
 		active = parts.Bridge
 	}
 	if err := active.Status().Err; c.isRefused(err) {
-		return fmt.Errorf("destination %s, sink %s: %w", c.supervisor.name, r.cfg.Name, err)
+		return fmt.Errorf("pipeline %s, sink %s: %w", c.supervisor.name, r.cfg.Name, err)
 	}
 	return nil
 }
@@ -361,7 +361,7 @@ func (c *completion) checkSaved() error {
 			return errcode.StateAccess.Wrap(err)
 		}
 		if saved.Cursor.Last() < c.ordinal {
-			return errcode.EngineIncomplete.Errorf("destination %s: the cursor of sink %s was not saved", c.supervisor.name, r.cfg.Name).WithFix("run the command again")
+			return errcode.EngineIncomplete.Errorf("pipeline %s: the position of sink %s was not saved", c.supervisor.name, r.cfg.Name).WithFix("run the command again")
 		}
 	}
 	return nil

@@ -21,7 +21,7 @@ func (e *Engine) Pause(ctx context.Context, destination, sink string) error {
 		return err
 	}
 	if len(names) == 0 {
-		return fmt.Errorf("%w: destination %s has no sinks, and its clients set their own pace", admin.ErrOrder, destination)
+		return fmt.Errorf("%w: pipeline %s has no sinks, and its clients set their own pace", admin.ErrOrder, destination)
 	}
 	return s.setPaused(ctx, true, names)
 }
@@ -51,7 +51,7 @@ func (s *supervisor) selectSinks(sink string) (names []string, err error) {
 		}
 	}
 	if sink != "" && names == nil {
-		err = fmt.Errorf("destination %s, sink %q: %w", s.name, sink, admin.ErrUnknown)
+		err = fmt.Errorf("pipeline %s, sink %q: %w", s.name, sink, admin.ErrUnknown)
 	}
 	return names, err
 }

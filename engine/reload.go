@@ -130,7 +130,7 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 		lastToRemove := e.member.advertises() && !s.isConfiguredElsewhere()
 		if plan.agreed || lastToRemove {
 			if err := e.recordRemoval(s.settings.Load()); err != nil {
-				plan.Warnings = append(plan.Warnings, "a node with an old file could run destination "+s.name+" again: "+errcode.Text(err))
+				plan.Warnings = append(plan.Warnings, "a node with an old file could run pipeline "+s.name+" again: "+errcode.Text(err))
 			}
 		}
 	}
@@ -156,7 +156,7 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 	}
 	for _, u := range plan.updates {
 		if err := u.await(ctx); err != nil {
-			plan.Errors = append(plan.Errors, "destination "+u.next.Name+": "+errcode.Text(err))
+			plan.Errors = append(plan.Errors, "pipeline "+u.next.Name+": "+errcode.Text(err))
 		}
 	}
 	plan.Applied = true
@@ -276,7 +276,7 @@ func (e *Engine) pruneCursors(ctx context.Context, d *config.Destination, reques
 			continue
 		}
 		if !request.Prune {
-			plan.Warnings = append(plan.Warnings, errcode.Join(fmt.Sprintf("the cursor of removed sink %s/%s keeps old table definitions and may set the start of new sinks", d.Name, sub.Name()),
+			plan.Warnings = append(plan.Warnings, errcode.Join(fmt.Sprintf("the saved position of removed sink %s/%s keeps old table definitions and may set the start of new sinks", d.Name, sub.Name()),
 				"unless the sink will return, run: binlogmq reload --prune"))
 			continue
 		}
@@ -286,7 +286,7 @@ func (e *Engine) pruneCursors(ctx context.Context, d *config.Destination, reques
 				return err
 			}
 		}
-		plan.Actions = append(plan.Actions, "delete the cursor of sink "+d.Name+"/"+sub.Name())
+		plan.Actions = append(plan.Actions, "delete the saved position of sink "+d.Name+"/"+sub.Name())
 	}
 	return nil
 }

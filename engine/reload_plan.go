@@ -71,9 +71,9 @@ func (u *update) changesSink(name string) bool {
 func (u *update) actions() (actions []string) {
 	switch {
 	case u.old == nil:
-		return []string{"start destination " + u.next.Name}
+		return []string{"start pipeline " + u.next.Name}
 	case u.restartsWhole():
-		return []string{"restart destination " + u.next.Name}
+		return []string{"restart pipeline " + u.next.Name}
 	}
 	for _, s := range u.old.Sinks {
 		if u.next.FindSink(s.Name) == nil {
@@ -101,7 +101,7 @@ func (u *update) startWarning() string {
 		old := u.old.FindSink(s.Name)
 		stillLoads := u.next.LoadsAddedTables(s) || factory.Fills(s)
 		if old != nil && u.old.LoadsAddedTables(old) && !stillLoads {
-			return errcode.Join("removing start: snapshot from destination "+u.next.Name+" ends the loads of added tables",
+			return errcode.Join("removing start: snapshot from pipeline "+u.next.Name+" ends the loads of added tables",
 				"to keep them, restore the line; docs/guide/growing.md shows how to add a sink without a snapshot")
 		}
 	}
@@ -122,7 +122,7 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 		}
 		if cfg.FindDestination(s.name) == nil {
 			plan.removed = append(plan.removed, s)
-			plan.addActions(s.name, "stop destination "+s.name)
+			plan.addActions(s.name, "stop pipeline "+s.name)
 		}
 	}
 	if err := e.checkDefaultName(plan); err != nil {
@@ -155,9 +155,9 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 		actions := u.actions()
 		if len(actions) == 0 && u.supervisor.hasOutdatedSettings(ctx) {
 			if renew {
-				actions = []string{"retry destination " + u.next.Name}
+				actions = []string{"retry pipeline " + u.next.Name}
 			} else if !request.DryRun {
-				plan.Warnings = append(plan.Warnings, errcode.Join("this node's settings for destination "+u.next.Name+" remain outdated",
+				plan.Warnings = append(plan.Warnings, errcode.Join("this node's settings for pipeline "+u.next.Name+" remain outdated",
 					"update its file; to return to the older settings, run: binlogmq reload --force"))
 			}
 		}
@@ -169,7 +169,7 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 			plan.addActions(u.next.Name, actions...)
 		}
 		if !e.canalServerAccepts(u.next) {
-			fixed = append(fixed, "destination "+u.next.Name+" of the Canal server")
+			fixed = append(fixed, "pipeline "+u.next.Name+" of the Canal server")
 		}
 	}
 	if len(fixed) > 0 {
@@ -190,8 +190,8 @@ func (e *Engine) checkDefaultName(plan *reloadPlan) error {
 	for _, s := range plan.removed {
 		lines = append(lines, "`name: "+s.name+"`")
 	}
-	return errcode.StatePredecessor.Errorf("this edit renames the destination to its default, %s, which could skip changes", name).
-		WithFixf("to keep its cursors, add to the destination: %s; for a new pipeline, add `name: %s`", strings.Join(lines, " or "), name)
+	return errcode.StatePredecessor.Errorf("this edit renames the pipeline to its default, %s, which could skip changes", name).
+		WithFixf("to keep its saved positions, add to the pipeline: %s; for a new pipeline, add `name: %s`", strings.Join(lines, " or "), name)
 }
 
 // hasOutdatedSettings is false while the state store cannot tell.

@@ -18,7 +18,7 @@ func (e *Engine) Rewind(ctx context.Context, destination, sink string, request a
 		return result, err
 	}
 	if s.settings.Load().FindSink(sink) == nil {
-		return result, fmt.Errorf("destination %s, sink %q: %w", destination, sink, admin.ErrUnknown)
+		return result, fmt.Errorf("pipeline %s, sink %q: %w", destination, sink, admin.ErrUnknown)
 	}
 	stops := state.SinkID(destination, sink).Client
 	if now := s.observe(); request.Move && (now.phase == failed || now.phase == running && !now.reading()) {

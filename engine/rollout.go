@@ -59,7 +59,7 @@ func (r *rollout) verdict() error {
 	}
 	if self, _ := view.Self(); len(self.Problems) > 0 {
 		first := slices.Min(slices.Collect(maps.Keys(self.Problems)))
-		return fmt.Errorf("cannot use the source or a sink of destination %s; see the log", first)
+		return fmt.Errorf("cannot use the source or a sink of pipeline %s; see the log", first)
 	}
 	return errors.New("checking sources and sinks")
 }

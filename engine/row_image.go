@@ -22,7 +22,7 @@ func (r *sinkRunner) checkRowImage(ctx context.Context) error {
 		return err
 	}
 	if err := factory.CheckRowImage(image, fix); err != nil {
-		return errcode.SinkFullImageRequired.Errorf("destination %s, sink %s: %w", r.pipeline.Config.Name, r.cfg.Name, err)
+		return errcode.SinkFullImageRequired.Errorf("pipeline %s, sink %s: %w", r.pipeline.Config.Name, r.cfg.Name, err)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-var errNotRunning = errcode.Errorf("%w: the destination is starting or stopping", admin.ErrConflict).WithFix("see binlogmq status, and retry")
+var errNotRunning = errcode.Errorf("%w: the pipeline is starting or stopping", admin.ErrConflict).WithFix("see binlogmq status, and retry")
 
 // changeSinks calls change, which may halt and launch sinks, unless the pipeline
 // is starting or stopping. Changes do not overlap.

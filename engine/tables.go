@@ -44,7 +44,7 @@ func (e *Engine) tables(ctx context.Context) ([]admin.Table, error) {
 		wg.Go(func() {
 			routes, err := s.catalog.get(ctx, p)
 			if err != nil {
-				errs[i] = fmt.Errorf("cannot list the tables of destination %s: %w", s.name, err)
+				errs[i] = fmt.Errorf("cannot list the tables of pipeline %s: %w", s.name, err)
 			}
 			lists[i] = p.describeTables(routes)
 		})

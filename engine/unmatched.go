@@ -60,7 +60,7 @@ func (r *sinkRunner) ownStop(err error) error {
 		return nil
 	}
 	r.log.Error("sink stopped", "error", errcode.Line(stop))
-	return errcode.SinkRuleUnmatched.Errorf("destination %s, sink %s: %w", r.pipeline.Config.Name, r.cfg.Name, stop)
+	return errcode.SinkRuleUnmatched.Errorf("pipeline %s, sink %s: %w", r.pipeline.Config.Name, r.cfg.Name, stop)
 }
 
 // guardedSource keeps from all subscribers what the destination's guard does not admit.

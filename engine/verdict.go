@@ -74,7 +74,7 @@ func (v verdict) isCurrent(s *settings) bool {
 // problem names the difference between outdated settings and the current ones.
 func (v verdict) problem() string {
 	if v.log.Current.Shared.Digest == state.RemovedDigest {
-		return "the node still has destination " + v.cfg.Name + ", which a reload has removed"
+		return "the node still has pipeline " + v.cfg.Name + ", which a reload has removed"
 	}
 	text := "the node's settings for " + v.cfg.Name + " differ from the active ones"
 	if keys := configdiff.DifferingKeys(v.cfg.keys, v.log.Keys); len(keys) > 0 {

@@ -86,7 +86,7 @@ func DecodeDocument(destination, name string, data []byte) ([]byte, error) {
 	case env.Version != documentVersion && env.Version != manifestVersion:
 		return nil, fmt.Errorf("format version %d is not supported, expected %d or %d", env.Version, documentVersion, manifestVersion)
 	case env.Destination != destination || env.Name != name:
-		return nil, fmt.Errorf("the contents belong to document %q of destination %q", env.Name, env.Destination)
+		return nil, fmt.Errorf("the contents belong to document %q of pipeline %q", env.Name, env.Destination)
 	case env.Document == nil:
 		return nil, errors.New("empty")
 	}

@@ -54,8 +54,8 @@ func (e *OwnedError) Error() string { return e.Unwrap().Error() }
 
 // Unwrap returns the error's code, problem and fix.
 func (e *OwnedError) Unwrap() error {
-	return errcode.StateInUse.Errorf("destination %s is owned by %s (epoch %d)", e.Destination, e.Owner, e.Epoch).
-		WithFix("use `binlogmq recover`, which works while it runs; this command needs a destination that runs on no node")
+	return errcode.StateInUse.Errorf("pipeline %s is owned by %s (epoch %d)", e.Destination, e.Owner, e.Epoch).
+		WithFix("use `binlogmq recover`, which works while it runs; this command needs a pipeline that runs on no node")
 }
 
 // Is matches ErrFenced.
@@ -118,7 +118,7 @@ func (s *SoleOwners) TryAcquire(_ context.Context, destination string) (Lease, e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l := s.held[destination]; l != nil && l.Err() == nil {
-		return nil, fmt.Errorf("destination %s: %w", destination, errHeld)
+		return nil, fmt.Errorf("pipeline %s: %w", destination, errHeld)
 	}
 	if s.held == nil {
 		s.held = make(map[string]*Sole)

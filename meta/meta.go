@@ -32,13 +32,13 @@ func (id Identity) Validate() error {
 		return err
 	}
 	if id.Client == "" || len(id.Client) > maxName {
-		return fmt.Errorf("destination %q: client name %.140q: must have 1 to %d characters", id.Destination, id.Client, maxName)
+		return fmt.Errorf("pipeline %q: client name %.140q: must have 1 to %d characters", id.Destination, id.Client, maxName)
 	}
 	for i := range len(id.Client) {
 		switch c := id.Client[i]; {
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', c == '.', c == '-':
 		default:
-			return fmt.Errorf("destination %q: client name %q: only letters, digits and _ . - are allowed", id.Destination, id.Client)
+			return fmt.Errorf("pipeline %q: client name %q: only letters, digits and _ . - are allowed", id.Destination, id.Client)
 		}
 	}
 	return nil
@@ -46,13 +46,13 @@ func (id Identity) Validate() error {
 
 func validDestination(name string) error {
 	if name == "" || len(name) > maxName {
-		return fmt.Errorf("destination name %.140q: must have 1 to %d bytes", name, maxName)
+		return fmt.Errorf("pipeline name %.140q: must have 1 to %d bytes", name, maxName)
 	}
 	if !utf8.ValidString(name) {
-		return fmt.Errorf("destination name %q: not UTF-8", name)
+		return fmt.Errorf("pipeline name %q: not UTF-8", name)
 	}
 	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return fmt.Errorf("destination name %q: control characters are not allowed", name)
+		return fmt.Errorf("pipeline name %q: control characters are not allowed", name)
 	}
 	return nil
 }
@@ -114,11 +114,11 @@ var (
 	// ErrDamaged means that a saved record or document is corrupt.
 	ErrDamaged error = errcode.StateCorrupt.New("corrupt")
 	// ErrNotFound means that no such record or document is saved.
-	ErrNotFound = errors.New("no cursor is saved")
+	ErrNotFound = errors.New("no position is saved")
 
 	// ErrFenced means that this process does not hold the lease. Nothing was
 	// saved, and the process must stop the destination.
-	ErrFenced error = errcode.StateLeaseLost.New("this process does not own the destination")
+	ErrFenced error = errcode.StateLeaseLost.New("this process does not own the pipeline")
 )
 
 // Store saves records. It is safe for concurrent use by one process; calls for one identity

@@ -223,7 +223,7 @@ type Batch struct {
 
 // Sentinel errors of subscriber calls. Returned errors wrap them with details.
 var (
-	ErrUnknownDestination = errors.New("no such destination")
+	ErrUnknownDestination = errors.New("no such pipeline")
 	ErrNotSubscribed      = errors.New("not subscribed")
 	ErrUnknownBatch       = errors.New("unknown batch id")
 	ErrBatchOrder         = errors.New("batch acknowledged out of order")
@@ -266,12 +266,12 @@ type DestinationError struct {
 
 func (e *DestinationError) Error() string {
 	// A source's errors name the destination too.
-	cause := strings.TrimPrefix(e.Err.Error(), "destination "+e.Destination+": ")
-	cause = strings.Replace(cause, "(destination "+e.Destination+", ", "(", 1)
+	cause := strings.TrimPrefix(e.Err.Error(), "pipeline "+e.Destination+": ")
+	cause = strings.Replace(cause, "(pipeline "+e.Destination+", ", "(", 1)
 	if e.Client != "" {
-		return fmt.Sprintf("destination %s: catch-up reader of client %s stopped: %s", e.Destination, e.Client, cause)
+		return fmt.Sprintf("pipeline %s: catch-up reader of client %s stopped: %s", e.Destination, e.Client, cause)
 	}
-	return fmt.Sprintf("destination %s: reading stopped: %s", e.Destination, cause)
+	return fmt.Sprintf("pipeline %s: reading stopped: %s", e.Destination, cause)
 }
 
 // Unwrap returns the reader's error.
@@ -285,7 +285,7 @@ type SaveError struct {
 }
 
 func (e *SaveError) Error() string {
-	return fmt.Sprintf("%s: acknowledged, but the cursor is not saved: %v", e.Identity, e.Err)
+	return fmt.Sprintf("%s: acknowledged, but the position is not saved: %v", e.Identity, e.Err)
 }
 
 // Unwrap returns why saving failed.

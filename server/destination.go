@@ -113,7 +113,7 @@ func (d *destination) enter(ctx context.Context) (_ context.Context, leave func(
 	d.mu.Unlock()
 	if gone {
 		d.ctl.Unlock()
-		return nil, nil, fmt.Errorf("destination %s: %w", d.name, ErrStopped)
+		return nil, nil, fmt.Errorf("pipeline %s: %w", d.name, ErrStopped)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(d.ctx, cancel)
@@ -127,7 +127,7 @@ func (d *destination) enter(ctx context.Context) (_ context.Context, leave func(
 // ended converts an error caused by the destination's shutdown to ErrStopped.
 func (d *destination) ended(err error) error {
 	if err != nil && d.ctx.Err() != nil {
-		return fmt.Errorf("destination %s: %w: %w", d.name, ErrStopped, err)
+		return fmt.Errorf("pipeline %s: %w: %w", d.name, ErrStopped, err)
 	}
 	return err
 }

@@ -99,7 +99,7 @@ func notSaved(id Identity, err error) error {
 	if strings.Contains(err.Error(), id.String()) {
 		return err
 	}
-	return fmt.Errorf("%s: cursor not saved: %w", id, err)
+	return fmt.Errorf("%s: position not saved: %w", id, err)
 }
 
 // saveFirst saves a subscription that is not connected yet. With repeat, it
@@ -286,7 +286,7 @@ func (s *sub) whole(buffer []byte) (c event.Cursor, err error) {
 	c.Position.GTIDs = c.Position.GTIDs.Clone()
 	if s.lazy != nil {
 		if c.State, err = s.lazy.State(); err != nil {
-			return event.Cursor{}, fmt.Errorf("%s: state of the cursor: %w", s.id, err)
+			return event.Cursor{}, fmt.Errorf("%s: state of the saved position: %w", s.id, err)
 		}
 	}
 	if c.State != nil {

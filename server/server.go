@@ -56,7 +56,7 @@ func (s *Server) AddDestination(name string, src Source, opts DestinationOptions
 		return ErrStopped
 	}
 	if s.destinations[name] != nil {
-		return fmt.Errorf("destination %s exists already", name)
+		return fmt.Errorf("pipeline %s exists already", name)
 	}
 	d := &destination{s: s, name: name, src: src, opts: opts, account: opts.Budget.Open(), ctl: cancelable.NewMutex(), core: newCore(name, opts.RingEvents, opts.RingBytes)}
 	d.ctx, d.cancel = context.WithCancel(s.ctx)
@@ -183,7 +183,7 @@ func (s *Server) Stop(ctx context.Context) error {
 	s.cancel()
 	var errs []error
 	if err := waitGroup(ctx, &s.wg); err != nil {
-		errs = append(errs, fmt.Errorf("cursors are still being saved: %w", err))
+		errs = append(errs, fmt.Errorf("positions are still being saved: %w", err))
 	}
 	for _, d := range ds {
 		errs = append(errs, d.close(ctx))
@@ -212,7 +212,7 @@ func (d *destination) close(ctx context.Context) error {
 		}
 	}
 	if err := waitGroup(ctx, &d.wg); err != nil {
-		errs = append(errs, fmt.Errorf("destination %s: its readers have not ended: %w", d.name, err))
+		errs = append(errs, fmt.Errorf("pipeline %s: its readers have not ended: %w", d.name, err))
 	}
 	return errors.Join(errs...)
 }

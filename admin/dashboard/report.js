@@ -31,7 +31,7 @@ function driftApprovals(s) {
     .map((drift) => ({ ...drift, state: "needs_approval", choice: "delete", reason: drift.detail ?? drift.cause }));
 }
 
-const subject = /^destination [^\s,]+(?:, sink \S+)?: (?:reading stopped: )?/;
+const subject = /^pipeline [^\s,]+(?:, sink \S+)?: (?:reading stopped: )?/;
 const location = /^(?:stopped(?: at table (.*?))?(?:, position (\S+(?: \(.*?\))?))?: )?(?:topic (\S+): )?(.*)$/s;
 
 /** Splits an error of the form "[CODE] location: problem; fix: advice (recommended): command". */

@@ -27,7 +27,7 @@ export function processView(model) {
   const unchecked = report.destinations.filter((d) => d.state === "standby").length;
   return [
     unhealthy ? pill("bad", "Needs attention") : flowPill(report, waiting),
-    unchecked > 0 && pill("neutral", `${counted(unchecked, "destination")} not checked`),
+    unchecked > 0 && pill("neutral", `${counted(unchecked, "pipeline")} not checked`),
     waiting > 0 && pill("warn", waiting === 1 ? "1 table needs attention" : `${count(waiting)} tables need attention`),
     report.read_only && pill("neutral", "Read-only"),
     h("span.muted", [report.deployment, report.version, `up ${duration(secondsBetween(report.started, report.time))}`].filter(Boolean).join(" · ")),
@@ -200,7 +200,7 @@ function busiest(tables) {
   const [field, text] = tables[0]?.rows_per_second ? ["rows_per_second", (n) => `${count(n)}/s`] : ["rows", (n) => counted(n, "row")];
   return h("section.panel.busiest", h("h3", "Busiest tables"),
     tables.map((t) => tableRow(t.name, t[field], tables[0][field], text(t[field]))),
-    !tables.length && h("p.muted", "No changes published since the destination last started."));
+    !tables.length && h("p.muted", "No changes published since the pipeline last started."));
 }
 
 function tableRow(name, value, max, text) {

@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/engine"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 )
 
 // maxListedTables limits the tables that the text output lists per sink.
@@ -63,8 +64,8 @@ func (a *app) check(ctx context.Context, options engine.Options, printText func(
 	cfg, err := config.LoadForCheck(a.configPath)
 	if err != nil {
 		if a.json {
-			finding := engine.Finding{Section: "configuration", Severity: engine.SeverityError, Code: string(errcode.Of(err)), Message: err.Error()}
-			err = errors.Join(err, a.printJSON(checkReport{Errors: 1, Findings: []engine.Finding{finding}}))
+			invalid := engine.Finding{Section: "configuration", Severity: engine.SeverityError, Code: string(errcode.Of(err)), Message: err.Error()}
+			err = errors.Join(err, a.printJSON(checkReport{Errors: 1, Findings: []engine.Finding{invalid}}))
 		}
 		return configError{err}
 	}
@@ -77,7 +78,7 @@ func (a *app) check(ctx context.Context, options engine.Options, printText func(
 	}
 	if i := libraryDestination(cfg); i >= 0 {
 		report.Findings = slices.Insert(report.Findings, 0, engine.Finding{Section: "configuration", Severity: engine.SeverityWarning,
-			Message: "destination " + cfg.Destinations[i].Name + " has no sinks, so only a Go program can use this file", Fix: "add a sink if the command run is to use it"})
+			Message: "pipeline " + cfg.Destinations[i].Name + " has no sinks, so only a Go program can use this file", Fix: "add a sink if the command run is to use it"})
 	}
 	if i := slices.IndexFunc(report.Findings, isSetupScript); i >= 0 {
 		defer fmt.Fprintf(a.errs, "\n# For this file, %s:\n%s\n", report.Findings[i].Message, report.Findings[i].Fix)
@@ -137,7 +138,7 @@ func (a *app) printCheck(report checkReport) {
 	for _, f := range report.Findings {
 		if f.Section != section {
 			section, tables = f.Section, 0
-			a.printf("\n%s", section)
+			a.printf("\n%s", finding.Heading(section))
 		}
 		if f.Table != nil && f.Severity == engine.SeverityInfo {
 			if tables++; tables == maxListedTables+1 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/engine"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
 
@@ -23,7 +24,7 @@ func (a *app) printProblems(findings []engine.Finding, withAdvice bool) {
 		}
 		if f.Section != section {
 			section = f.Section
-			a.printf("%s", section)
+			a.printf("%s", finding.Heading(section))
 		}
 		if !printed[f] {
 			printed[f] = true

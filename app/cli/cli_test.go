@@ -87,7 +87,7 @@ func TestUsageAndExitCodes(t *testing.T) {
 		{"--config FILE cursor show", 0, dir},
 		{"cursor set SHOP", 2, "--at is required"},
 		{"cursor set -c FILE --at latest", 2, "--destination is required; expected one of: shop, audit"},
-		{"cursor set -c FILE --at latest --destination --yes", 2, `unknown destination "--yes"`},
+		{"cursor set -c FILE --at latest --destination --yes", 2, `unknown pipeline "--yes"`},
 		{"cursor set SHOP --at yesterday", 2, "--at: "},
 		{"cursor set SHOP --at snapshot", 2, "snapshot start"},
 		{"cursor set SHOP --at -1h --since begin", 2, "requires --reconcile"},

@@ -19,7 +19,7 @@ func (a *app) localFlag(cmd *cobra.Command) {
 }
 
 func (a *app) printNotChecked(destination, owner string) {
-	fmt.Fprintf(a.errs, "not checked: destination %s (owner: %s)\n", destination, withoutControls(cmp.Or(owner, "none")))
+	fmt.Fprintf(a.errs, "not checked: pipeline %s (owner: %s)\n", destination, withoutControls(cmp.Or(owner, "none")))
 }
 
 // printNodes shows the nodes of a cluster's report.
@@ -40,7 +40,7 @@ func (a *app) printNodes(report *admin.Report) {
 		case node.Error == "" && node.URL == "":
 			state = "not checked"
 		}
-		a.printf("node %s: %s, %s", withoutControls(node.Name), counted(owned, "destination"), state)
+		a.printf("node %s: %s, %s", withoutControls(node.Name), counted(owned, "pipeline"), state)
 		a.field("warning", withoutControls(node.Warning))
 		a.printProblem("", node.Error, admin.PastError{}, time.Time{})
 	}
@@ -56,7 +56,7 @@ func (r *recoverRun) silentOwners(ctx context.Context) map[string]error {
 	report, _ := r.operator.Status(ctx) // the listing reports an error
 	for _, d := range report.Destinations {
 		if errcode.Parse(d.Error).Code == errcode.ClusterNodeUnreachable {
-			silent[d.Name] = fmt.Errorf("destination %s: %w", d.Name, errcode.Received(withoutControls(d.Error)))
+			silent[d.Name] = fmt.Errorf("pipeline %s: %w", d.Name, errcode.Received(withoutControls(d.Error)))
 		}
 	}
 	return silent

@@ -40,7 +40,7 @@ func callCluster(t *testing.T, line string) (code int, output string) {
 func TestRecoverFailsWhileAnOwnerIsSilent(t *testing.T) {
 	for _, flags := range []string{"", "--choice retry", "--choice acknowledge", "--choice delete", "--choice adopt --tables shop.a"} {
 		code, output := callCluster(t, "recover --yes "+flags)
-		if code != 1 || !strings.Contains(output, "not checked: destination audit") {
+		if code != 1 || !strings.Contains(output, "not checked: pipeline audit") {
 			t.Errorf("%q: exit code %d:\n%s", flags, code, output)
 		}
 		if code, output := callCluster(t, "recover --yes --destination shop "+flags); code != 0 {
@@ -51,5 +51,5 @@ func TestRecoverFailsWhileAnOwnerIsSilent(t *testing.T) {
 
 func TestStatusOfOneDestinationCountsAllOfANode(t *testing.T) {
 	_, output := callCluster(t, "status --destination shop")
-	expectText(t, output, "node a: 1 destination, version v1", "node b: 1 destination, DOES NOT ANSWER", "node c: 0 destinations, HAS ANOTHER TOKEN", "!audit")
+	expectText(t, output, "node a: 1 pipeline, version v1", "node b: 1 pipeline, DOES NOT ANSWER", "node c: 0 pipelines, HAS ANOTHER TOKEN", "!audit")
 }

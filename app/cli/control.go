@@ -48,7 +48,7 @@ func (a *app) onProcess(cmd *cobra.Command, run func(context.Context, *operator.
 
 // onRunningDestination is onProcess for a command that works on one destination.
 func (a *app) onRunningDestination(cmd *cobra.Command, run destinationFunc) {
-	a.destinationFlag(cmd, "destination `name` (required if there are several)")
+	a.destinationFlag(cmd, "pipeline `name` (required if there are several)")
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
 		if err := a.learnDestinations(ctx, o); err != nil {
 			return err
@@ -93,7 +93,7 @@ func (a *app) pauseCommand() *cobra.Command {
 	return a.pauseOrResume(true, "paused", &cobra.Command{
 		Use:   "pause",
 		Short: "Stop publishing to a sink until it is resumed",
-		Long: `Pause one sink, or all sinks of a destination, once the messages in flight are
+		Long: `Pause one sink, or all sinks of a pipeline, once the messages in flight are
 confirmed. The pause survives restarts and takeovers, and can also be set while
 binlogmq is stopped. Resume before the source purges the binlog; see "status".`,
 		Example: "  binlogmq pause --sink orders\n  binlogmq pause --destination shop",
@@ -105,7 +105,7 @@ func (a *app) resumeCommand() *cobra.Command {
 		Use:        "resume",
 		SuggestFor: []string{"unpause"},
 		Short:      "Resume a paused sink, or retry a failed one",
-		Long:       "Continue at the cursor. This also retries a failed sink or destination.",
+		Long:       "Continue at the saved position. This also retries a failed sink or pipeline.",
 		Example:    "  binlogmq resume --sink orders\n  binlogmq resume --destination shop",
 	})
 }
@@ -168,7 +168,7 @@ func (a *app) rewind(ctx context.Context, o *operator.Operator, d *config.Destin
 	}
 	result, target, err := o.Rewind(ctx, d, sink, request, func() error { return requireSource(o.Config, d) })
 	if err == nil && result.Moved != "" {
-		a.printf("cursor moved (%s)", targetText(target))
+		a.printf("position moved (%s)", targetText(target))
 	} else if err == nil {
 		a.printf("rewind %s (%s)", outcome, targetText(target))
 	}

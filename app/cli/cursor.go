@@ -31,8 +31,8 @@ show, export and set --sink work at any time. Stop binlogmq for other changes.`,
 func (a *app) cursorSetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set --at POSITION",
-		Short: "Move the cursors of a destination, or of one sink",
-		Long: `Move all cursors of a stopped destination. Moving forward skips changes, and
+		Short: "Move the position of a pipeline, or of one sink",
+		Long: `Move all cursors of a stopped pipeline. Moving forward skips changes, and
 moving back repeats them. The command shows the effect and asks before it saves.
 With --sink, it moves only that sink, and also works while binlogmq runs. Moving
 it back is the same as "sink rewind".
@@ -79,7 +79,7 @@ func (a *app) cursorSkipCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "skip (--gtid GTID | --at FILE:OFFSET)",
 		Short: "Skip one transaction that cannot be published",
-		Long: `Skip the transaction that stopped a destination. The error gives its GTID, or
+		Long: `Skip the transaction that stopped a pipeline. The error gives its GTID, or
 the position where it starts. "recover --choice skip" does the same, and also
 works while binlogmq runs.`,
 		Example: "  binlogmq cursor skip --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:23",

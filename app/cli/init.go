@@ -73,7 +73,7 @@ port. Their token is in a private file next to it. An existing token is kept.`,
 	f.StringVar(&o.pulsarAdmin, "pulsar-admin", "", "`URL` of Pulsar's admin service")
 	f.StringVar(&o.registry, "registry", "", "`URL` of the schema registry, for Avro on Kafka or in a file")
 	f.StringVar(&o.file, "file", "", "append JSON lines to this `file`")
-	f.StringVar(&o.name, "name", "", "destination `name` (default: the database)")
+	f.StringVar(&o.name, "name", "", "pipeline `name` (default: the database)")
 	f.StringVar(&o.stateDir, "state-dir", "", "state `directory` (default: data, next to the file)")
 	f.StringVar(&o.admin, "admin", "", "dashboard and live control `address`, or off (default: a free port)")
 	f.BoolVar(&o.mirror, "mirror", false, "keep the topics equal to the tables: write mirror: true, for existing rows, compaction, tombstones and auto_repair")

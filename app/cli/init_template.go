@@ -84,7 +84,7 @@ destinations:
         {{- end}}
         topic: {{quote .Topic}}
         {{- if .Mirror}}
-        mirror: true  # compacted topics that are filled and repaired automatically; see docs/guide/mirrors.md
+        mirror: true  # compacted topics that are kept equal to the tables; see docs/guide/mirrors.md
         # auto_repair: {delay: 30s}  # how long a repair waits, so that it covers several changes
         # One change that is too large for its topic stops this sink. To continue instead:
         # oversize: stub  # if a message is too large before compression, its largest values become their length and SHA-256

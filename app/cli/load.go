@@ -35,7 +35,7 @@ func libraryDestination(cfg *config.Config) int {
 // onState makes cmd call run with access to the saved state. Only the state
 // store's password must be set.
 func (a *app) onState(cmd *cobra.Command, run func(context.Context, *operator.Operator) error) {
-	a.destinationFlag(cmd, "only the destination with this `name`")
+	a.destinationFlag(cmd, "only the pipeline with this `name`")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, err := config.LoadWithoutSecrets(a.configPath)
 		if err == nil {
@@ -71,7 +71,7 @@ func (a *app) onDestination(cmd *cobra.Command, run destinationFunc) {
 		}
 		return run(ctx, o, &o.Config.Destinations[i])
 	})
-	cmd.Flag("destination").Usage = "destination `name` (required if there are several)"
+	cmd.Flag("destination").Usage = "pipeline `name` (required if there are several)"
 }
 
 // onSource is onDestination for a command that also connects to the source.
@@ -103,13 +103,14 @@ func (a *app) checkDestinationFilter(cfg *config.Config) (err error) {
 // choose returns the index of a flag's value in names. The flag is optional if
 // there is only one name.
 func choose(flag, value string, names []string) (int, error) {
+	noun := strings.Replace(flag, "destination", "pipeline", 1)
 	switch i := slices.Index(names, value); {
 	case i >= 0:
 		return i, nil
 	case len(names) == 0:
-		return 0, errcode.CLIUsage.Errorf("no %s is configured", flag)
+		return 0, errcode.CLIUsage.Errorf("no %s is configured", noun)
 	case value != "":
-		return 0, errcode.CLIUsage.Errorf("unknown %s %q; expected one of: %s", flag, value, strings.Join(names, ", "))
+		return 0, errcode.CLIUsage.Errorf("unknown %s %q; expected one of: %s", noun, value, strings.Join(names, ", "))
 	case len(names) > 1:
 		return 0, errcode.CLIUsage.Errorf("--%s is required; expected one of: %s", flag, strings.Join(names, ", "))
 	}

@@ -56,7 +56,7 @@ binlogmq is running.`,
 			return a.preview(cmd.Context(), sink, view, opts)
 		},
 	}
-	a.destinationFlag(cmd, "only the destination with this `name`")
+	a.destinationFlag(cmd, "only the pipeline with this `name`")
 	flags := cmd.Flags()
 	flags.StringVar(&sink, "sink", "", "only the sink with this `name`")
 	flags.StringVar(&tables, "tables", "", "only these tables, as comma-separated `patterns`")
@@ -116,7 +116,7 @@ func (a *app) printPreview(destination, sink string, t operator.TablePreview, wi
 	encoder := json.NewEncoder(a.out)
 	encoder.SetEscapeHTML(false)
 	if !a.json {
-		a.printf("destination %s, sink %s, table %s", destination, sink, t.Table)
+		a.printf("pipeline %s, sink %s, table %s", destination, sink, t.Table)
 		if len(t.Messages) == 0 {
 			a.printf("  topic: %s\n  no messages from %d rows\n", t.Topic, t.RowsRead)
 		}

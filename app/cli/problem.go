@@ -123,7 +123,7 @@ func (a *app) errorOf(text, destination, sink string) string {
 	if a.outIsTerminal {
 		return withoutSubject(text, destination, sink)
 	}
-	name := "destination " + destination
+	name := "pipeline " + destination
 	m := errcode.Parse(text)
 	if text == "" || strings.Contains(m.Problem, name) { // the fix gets another line
 		return text
@@ -133,7 +133,7 @@ func (a *app) errorOf(text, destination, sink string) string {
 
 // withoutSubject removes from an error the names that its heading shows. sink may be "".
 func withoutSubject(text, destination, sink string) string {
-	m, name := errcode.Parse(text), "destination "+destination
+	m, name := errcode.Parse(text), "pipeline "+destination
 	prefixes := []string{name + ": ", "sink " + sink + ": ", name + ", sink " + sink + ": ", "reading stopped: ", "stopped: ", "stopped "}
 	for before := ""; before != m.Problem; {
 		before = m.Problem

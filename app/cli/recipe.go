@@ -56,11 +56,11 @@ recipe changes nothing, and connects to neither the broker nor the consumer.`,
 			return a.printRecipe(cmd.Context(), target, sink, selection, request)
 		},
 	}
-	a.destinationFlag(cmd, "the destination with this `name`")
+	a.destinationFlag(cmd, "the pipeline with this `name`")
 	cmd.Flags().StringVar(&sink, "sink", "", "the sink with this `name` (default: the only one that fits)")
 	cmd.Flags().StringVar(&tables, "tables", "", "only these tables, as comma-separated `patterns`")
 	cmd.Flags().BoolVar(&request.Sync, "sync", false, "print SQL that creates the copy's tables, or brings them up to date")
-	cmd.Flags().DurationVar(&request.Wait, "wait", 0, "first wait up to this `duration` for the running mirror's repairs and fills")
+	cmd.Flags().DurationVar(&request.Wait, "wait", 0, "first wait up to this `duration` for the running mirror's repairs")
 	a.adminFlags(cmd)
 	a.completeSinks(cmd)
 	return cmd

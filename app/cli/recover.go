@@ -24,7 +24,7 @@ func (a *app) recoverCommand() *cobra.Command {
 		Use:        "recover",
 		SuggestFor: []string{"fix", "repair", "retry"},
 		Short:      "Show what has stopped, and get it running again",
-		Long: `List each destination or sink that has stopped, with the recommended action and
+		Long: `List each pipeline or sink that has stopped, with the recommended action and
 the other choices.
 
 --choice applies one to the stops that offer it, and changes nothing else. --yes
@@ -40,7 +40,7 @@ The command works on the running process, or on the saved state if none runs.
 It waits up to 20 seconds for the stopped change to pass, and says so if the
 outcome is not known yet.
 The exit code is 1 if a stop remains, the choice could not change a listed
-record, or a destination's owner does not answer.`,
+record, or a pipeline's owner does not answer.`,
 		Example: `  binlogmq recover
   binlogmq recover --choice skip --yes
   binlogmq recover --sink orders --choice snapshot`,
@@ -55,7 +55,7 @@ record, or a destination's owner does not answer.`,
 	a.yesFlag(cmd)
 	a.jsonFlag(cmd)
 	a.localFlag(cmd)
-	a.destinationFlag(cmd, "only the destination with this `name`")
+	a.destinationFlag(cmd, "only the pipeline with this `name`")
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
 		err := r.run(ctx, o)
 		if err == nil && r.incomplete {

@@ -56,7 +56,7 @@ func unhealthyReason(d *admin.Destination) string {
 	case d.Snapshot != nil && d.Snapshot.Error != "":
 		return d.Snapshot.Error
 	}
-	return "the destination is unhealthy; binlog: " + retentionText(d.Retention)
+	return "the pipeline is unhealthy; binlog: " + retentionText(d.Retention)
 }
 
 func newBlockage(destination, sink, text, configPath string) blockage {

@@ -34,7 +34,7 @@ func (r *recoverRun) printNoStops() {
 	case r.unhealthy:
 		summary = "nothing that you selected has stopped"
 	case r.skipped:
-		summary = "nothing to recover in the destinations that were checked"
+		summary = "nothing to recover in the pipelines that were checked"
 	}
 	r.printf("%s (%s)", summary, targetText(out.Target))
 	if r.unhealthy && len(out.Blocked) == 0 {

@@ -22,7 +22,7 @@ func (a *app) reloadCommand() *cobra.Command {
 		Short: "Apply the edited configuration file without a restart",
 		Long: `Make the running process reread the file that it was started with. It checks the
 new settings against the sources and brokers, then restarts only the sinks and
-destinations that changed. A bad file changes nothing.
+pipelines that changed. A bad file changes nothing.
 
 With admin.advertise, all nodes check their files, and then all apply them.
 Without it, reload each node of a cluster. The exit code is 1 if a running node
@@ -32,7 +32,7 @@ still has other settings afterwards, unless you pass --local.`,
 	var request admin.ReloadRequest
 	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "only validate and show the difference")
 	cmd.Flags().BoolVar(&request.Force, "force", false, "do not check sources and brokers, and accept\nsettings that another node has replaced")
-	cmd.Flags().BoolVar(&request.Prune, "prune", false, "delete the cursors of removed sinks")
+	cmd.Flags().BoolVar(&request.Prune, "prune", false, "delete the saved positions of removed sinks")
 	a.jsonFlag(cmd)
 	a.localFlag(cmd)
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {

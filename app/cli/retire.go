@@ -18,7 +18,7 @@ func (a *app) retireCommand() *cobra.Command {
 		SuggestFor: []string{"decommission", "delete", "remove", "uninstall"},
 		Short:      "Remove the state and markers of a sink or pipeline for good",
 		Long: `Remove the saved state, the identity markers and Pulsar's held subscriptions of
-a destination, or of one sink. Stop binlogmq first, and edit the configuration
+a pipeline, or of one sink. Stop binlogmq first, and edit the configuration
 afterwards. Data topics and the markers of other pipelines stay.
 
 The command shows the unpublished changes and the held messages that Pulsar
@@ -30,7 +30,7 @@ will delete, and asks. If it is interrupted, run it again.`,
 	a.yesFlag(cmd)
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
 		if *sink == "" && cmd.Flag("sink").Changed { // an unset shell variable must not select everything
-			return errcode.CLIUsage.New("--sink is empty").WithFix("name a sink, or omit the flag to retire the whole destination")
+			return errcode.CLIUsage.New("--sink is empty").WithFix("name a sink, or omit the flag to retire the whole pipeline")
 		}
 		key := fmt.Sprintf("destinations[%d].sinks", slices.Index(o.Config.DestinationNames(), d.Name))
 		if i := slices.Index(sinkNames(d), *sink); i >= 0 {

@@ -23,7 +23,7 @@ func (a *app) runCommand() *cobra.Command {
 		Use:        "run",
 		SuggestFor: []string{"start", "serve"},
 		Short:      "Publish changes until stopped",
-		Long: `Read each source's binlog and publish its changes, resuming at the saved cursors.
+		Long: `Read each source's binlog and publish its changes, resuming at the saved positions.
 
 SIGTERM, SIGINT and SIGHUP start a graceful shutdown, which waits up to
 stop_timeout for messages in flight. A second signal ends the wait.

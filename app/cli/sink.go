@@ -10,7 +10,7 @@ import (
 )
 
 func (a *app) sinkCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "sink", Short: "Rewind or recover a sink", Example: "  binlogmq sink rewind --sink orders --at -1h\n  binlogmq sink reset --sink orders"}
+	cmd := &cobra.Command{Use: "sink", Short: "Rewind or reset a sink", Example: "  binlogmq sink rewind --sink orders --at -1h\n  binlogmq sink reset --sink orders"}
 	cmd.AddCommand(a.sinkRewindCommand(), a.sinkResetCommand())
 	return cmd
 }
@@ -18,13 +18,13 @@ func (a *app) sinkCommand() *cobra.Command {
 func (a *app) sinkResetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset",
-		Short: "Restart a sink at its cursor, with new sequence numbers",
-		Long: `Make a sink start a new epoch at its cursor. Use this when an error asks for it.
-Stop binlogmq first.
+		Short: "Restart a sink at its saved position, with new sequence numbers",
+		Long: `Make a sink continue at its saved position with new sequence numbers. Stop binlogmq
+first. For a sink that has stopped, "binlogmq recover" offers the same while it runs.
 
 No change is skipped. After an unclean shutdown, messages published after the
-cursor are repeated, unless you pass --reconcile, which needs GTIDs, or MySQL
-8.0 or later.`,
+saved position are repeated, unless you pass --reconcile, which needs GTIDs, or
+MySQL 8.0 or later.`,
 		Example: "  binlogmq sink reset\n  binlogmq sink reset --destination shop --sink orders --reconcile",
 	}
 	name := cmd.Flags().String("sink", "", "sink `name` (required if there are several)")

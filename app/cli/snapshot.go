@@ -136,7 +136,7 @@ func (a *app) printSnapshots(s *operator.SnapshotStatus) {
 	}
 	a.field("finished", s.Finished)
 	if s.Chunks > 0 {
-		a.field("pending", fmt.Sprintf("%d chunks, %d bytes, kept until all cursors have passed them", s.Chunks, s.Bytes))
+		a.field("pending", fmt.Sprintf("%d chunks, %d bytes, kept until all saved positions have passed them", s.Chunks, s.Bytes))
 		a.field("waiting for", s.Waits)
 	}
 	a.field("warning", s.Warning)

@@ -27,7 +27,7 @@ const (
 // waitForSnapshot shows progress on stderr and prints the result.
 func (a *app) waitForSnapshot(ctx context.Context, o *operator.Operator, d *config.Destination, id string, target operator.Target) error {
 	if !target.Running {
-		return errcode.CLIAdminUnreachable.Errorf("snapshot %s is queued, but no process runs destination %s", id, d.Name).
+		return errcode.CLIAdminUnreachable.Errorf("snapshot %s is queued, but no process runs pipeline %s", id, d.Name).
 			WithFix("start binlogmq, then follow it with: binlogmq snapshot status")
 	}
 	if !a.json {

@@ -22,7 +22,7 @@ func (a *app) statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state, lag, rate and errors of the running process",
-		Long: `Show each destination and sink, and how long the source keeps the binlog that
+		Long: `Show each pipeline and sink, and how long the source keeps the binlog that
 they still need. The exit code is 0 if the process answers, even if unhealthy,
 unless you pass --require-healthy. With admin.advertise, it covers the cluster.
 
@@ -33,7 +33,7 @@ rest are only counted: recover lists those that may differ, and --json has all.`
 	strict := cmd.Flags().Bool("require-healthy", false, "exit with 1 if the process is unhealthy")
 	a.jsonFlag(cmd)
 	a.localFlag(cmd)
-	a.destinationFlag(cmd, "only the destination with this `name`")
+	a.destinationFlag(cmd, "only the pipeline with this `name`")
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
 		report, err := o.Status(ctx)
 		if a.json && errcode.Of(err) == errcode.CLIAdminUnreachable {

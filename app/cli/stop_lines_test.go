@@ -22,7 +22,7 @@ const (
 var (
 	recordedStop   = regexp.MustCompile(`(?m)^error: (\[.*)`)
 	commandInLine  = regexp.MustCompile("`" + tools + " [^`]*`|binlogmq (recover|reload|run) ?(-.*)?$")
-	subjectInLine  = regexp.MustCompile(`destination shop[:,] (reading stopped: )?`)
+	subjectInLine  = regexp.MustCompile(`pipeline shop[:,] (reading stopped: )?`)
 	streamPackages = regexp.MustCompile(`^\.\./\.\./(bridge|codec|connector|event|meta|server|sink|control/recovery)/`)
 	// These files have queries, or the warnings of check and of the log.
 	withoutStops = regexp.MustCompile(`check|test/|meta/mysql/|/(partitions|columns|enum|provider|session|table|compaction|listing|lane_sync|hold|options)\.go`)
@@ -37,7 +37,7 @@ func TestStopsFitOnALine(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range recordedStop.FindAllStringSubmatch(string(script), -1) {
-			texts = append(texts, strings.Replace(m[1], "] ", "] destination shop: reading stopped: ", 1))
+			texts = append(texts, strings.Replace(m[1], "] ", "] pipeline shop: reading stopped: ", 1))
 		}
 	}
 	if len(texts) == 0 {
@@ -53,7 +53,7 @@ func TestStopsFitOnALine(t *testing.T) {
 		r.printStops([]admin.Stop{stop}, "")
 		r.printDestination(&admin.Destination{Name: "shop", Error: stop.Error}, time.Time{})
 		for line := range strings.SplitSeq(out.String(), "\n") {
-			if strings.Contains(line, "ERROR  ") && !strings.Contains(line, "destination shop") {
+			if strings.Contains(line, "ERROR  ") && !strings.Contains(line, "pipeline shop") {
 				t.Errorf("a piped error does not name its destination: %s", line)
 			}
 			line = subjectInLine.ReplaceAllString(line, "")

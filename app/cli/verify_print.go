@@ -83,7 +83,7 @@ func (p *verifyPrinter) result(r *verify.Result) {
 
 func (p *verifyPrinter) table(r *verify.Result) {
 	a := p.a
-	if heading := fmt.Sprintf("destination %s, sink %s", r.Destination, r.Sink); heading != p.heading {
+	if heading := fmt.Sprintf("pipeline %s, sink %s", r.Destination, r.Sink); heading != p.heading {
 		p.heading = heading
 		a.printf("%s", heading)
 	}

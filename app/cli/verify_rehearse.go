@@ -40,7 +40,7 @@ func (a *app) rehearse(ctx context.Context, o *operator.Operator, targets []sele
 			notCompared = append(notCompared, "partitions that sink "+t.sink.Name+" computes from Avro keys")
 		}
 		if !a.json {
-			a.printf("destination %s, sink %s", t.destination.Name, t.sink.Name)
+			a.printf("pipeline %s, sink %s", t.destination.Name, t.sink.Name)
 		}
 		for _, r := range results {
 			counts[r.Status]++

@@ -195,7 +195,7 @@ var canalVerdicts = []verdict{
 	unreadVolume,
 	lingerVerdict,
 	rejectedUnless("false", "canal.instance.filter.rows canal.instance.multi.stream.on *kafka.kerberos.enable"),
-	rejected("canal.instance.master1.* canal.instance.master2.*", "a destination has one source; migrate each source separately"),
+	rejected("canal.instance.master1.* canal.instance.master2.*", "a pipeline has one source; migrate each source separately"),
 
 	dropped("canal.instance.filter.query.dcl canal.instance.filter.query.dml", "account statements and the SQL of row changes are never published"),
 	droppedUnless("false", "canal.instance.filter.table.error canal.auto.reset.latest.pos.mode", "binlogmq stops instead of skipping; see on_table_error and on_lost_position"),

@@ -222,7 +222,7 @@ func (t *translator) addDestination(name string) {
 	usable := cmp.Or(strings.TrimLeft(illegalInName.ReplaceAllString(name, "-"), "-_"), "mysql")
 	usable = usable[:min(len(usable), 64)]
 	if strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII }) {
-		t.warn("the destination is named %s, because a name must be ASCII; if another pipeline has that name, change it before the first run", usable)
+		t.warn("the pipeline is named %s, because a name must be ASCII; if another pipeline has that name, change it before the first run", usable)
 	}
 	t.destination = t.root.add("destinations").set("name", usable)
 }

@@ -248,4 +248,4 @@ const (
 )
 
 // lingerVerdict leaves linger out of the configuration, because its default suits most pipelines.
-var lingerVerdict = unnecessary("*linger.ms canal.mq.lingerMs *.batchingMaxPublishDelay*", "binlogmq batches as it reads; to change how long it waits, set the destination's linger")
+var lingerVerdict = unnecessary("*linger.ms canal.mq.lingerMs *.batchingMaxPublishDelay*", "binlogmq batches as it reads; to change how long it waits, set the pipeline's linger")

@@ -91,7 +91,7 @@ func requireSettled(ctx context.Context, x *executor.Executor, saved *state.Save
 		return err
 	}
 	if n, _ := x.Snapshots.Pending(); n > 0 {
-		return errcode.CLISnapshotActive.Errorf("destination %s has %d pending snapshot chunks", saved.Name, n).
+		return errcode.CLISnapshotActive.Errorf("pipeline %s has %d pending snapshot chunks", saved.Name, n).
 			WithFix("let binlogmq run until snapshot status shows none, stop it, and rerun the command")
 	}
 	return nil

@@ -179,7 +179,7 @@ func (o *Operator) editStopped(ctx context.Context, d *config.Destination, unrea
 	}
 	err := o.withLease(ctx, d.Name, change)
 	if owned, ok := errors.AsType[*meta.OwnedError](err); ok {
-		return errcode.CLIAdminUnreachable.Errorf("destination %s runs on %s, which this configuration does not lead to", d.Name, owned.Owner).
+		return errcode.CLIAdminUnreachable.Errorf("pipeline %s runs on %s, which this configuration does not lead to", d.Name, owned.Owner).
 			WithFix("pass that node's admin.listen address with --admin")
 	}
 	if errcode.Of(err) == errcode.StateInUse {

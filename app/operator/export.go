@@ -163,7 +163,7 @@ func (all *exported) addHistory(ctx context.Context, store state.Store, name str
 	}
 	irreplaceable, err := schema.NewHistory(nil).Adopt(data)
 	if err != nil {
-		return errcode.StateCorrupt.Errorf("cannot read the schema history of destination %s: %w", name, err)
+		return errcode.StateCorrupt.Errorf("cannot read the schema history of pipeline %s: %w", name, err)
 	}
 	if irreplaceable { // it has skipped rows or lineage
 		all.Histories = append(all.Histories, exportedHistory{name, data})

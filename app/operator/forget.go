@@ -23,7 +23,7 @@ func (o *Operator) ForgetCursor(ctx context.Context, d *config.Destination, name
 			s = saved.Find(name)
 		}
 		if s.Record == nil && s.Err == nil {
-			return nil, errcode.CLINotFound.Errorf("destination %s has no cursor for %q", d.Name, name).WithFix("list the cursors with: binlogmq cursor show")
+			return nil, errcode.CLINotFound.Errorf("pipeline %s has no cursor for %q", d.Name, name).WithFix("list the cursors with: binlogmq cursor show")
 		}
 		position, effect := "unreadable", "deletes the cursor; this sink or client can no longer resume from it"
 		if s.Record != nil {

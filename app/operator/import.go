@@ -42,7 +42,7 @@ func (o *Operator) ImportCursors(ctx context.Context, destination, path string) 
 		return len(all[name].Cursors) == 0 || destination != "" && name != destination
 	})
 	if len(names) == 0 {
-		return errcode.CLINotFound.Errorf("%s has no cursor of destination %q", path, destination)
+		return errcode.CLINotFound.Errorf("%s has no cursor of pipeline %q", path, destination)
 	}
 	for _, name := range names {
 		if err := o.importDestination(ctx, name, all[name]); err != nil {
@@ -123,18 +123,18 @@ func readExport(r io.Reader) (map[string]*imported, error) {
 	}
 	for _, l := range all.Snapshots {
 		if of(l.Destination).Snapshots != nil {
-			return nil, fmt.Errorf("the snapshots of destination %s appear twice", l.Destination)
+			return nil, fmt.Errorf("the snapshots of pipeline %s appear twice", l.Destination)
 		}
 		of(l.Destination).Snapshots = l.Documents
 	}
 	for _, h := range all.Histories {
 		m := of(h.Destination)
 		if m.History != nil {
-			return nil, fmt.Errorf("the schema history of destination %s appears twice", h.Destination)
+			return nil, fmt.Errorf("the schema history of pipeline %s appears twice", h.Destination)
 		}
 		history := schema.NewHistory(nil)
 		if _, err := history.Adopt(h.History); err != nil {
-			return nil, fmt.Errorf("the schema history of destination %s: %w", h.Destination, err)
+			return nil, fmt.Errorf("the schema history of pipeline %s: %w", h.Destination, err)
 		}
 		m.History = h.History
 		m.skipsRows, _ = history.PassesOver(tablename.Name{})

@@ -51,7 +51,7 @@ func (o *Operator) stateLocation() string { return factory.StateLocation(o.Confi
 // of a stopped destination.
 func (o *Operator) edit(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {
 	if process := o.findProcess(ctx, destination); process != nil {
-		return errcode.StateInUse.Errorf("destination %s is in use by the process at %s, with state in %q", destination, o.adminURL(), process.StateLocation).
+		return errcode.StateInUse.Errorf("pipeline %s is in use by the process at %s, with state in %q", destination, o.adminURL(), process.StateLocation).
 			WithFix("stop it, then rerun the command from its working directory")
 	}
 	return o.withLease(ctx, destination, func(store meta.Backend, lease meta.Lease) error {

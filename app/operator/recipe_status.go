@@ -45,7 +45,7 @@ func (o *Operator) mirrorStatus(ctx context.Context, destination, sink string) (
 			return &mirrorStatus{report, d, s, tables}, nil
 		}
 	}
-	return nil, errcode.CLIAdminUnreachable.Errorf("the process at %s does not run the mirror %s of destination %s", o.adminURL(), sink, destination).
+	return nil, errcode.CLIAdminUnreachable.Errorf("the process at %s does not run the mirror %s of pipeline %s", o.adminURL(), sink, destination).
 		WithFix("see binlogmq status; reload a changed file, or pass the owner's address with --admin")
 }
 
@@ -86,7 +86,7 @@ func (o *Operator) repairNotices(ctx context.Context, d *config.Destination, r r
 		}
 	}
 	if len(awaiting) > 0 {
-		notices = append(notices, fmt.Sprintf("these tables await a repair or a fill, and their copies are incomplete until then (%d): %s",
+		notices = append(notices, fmt.Sprintf("these tables await a repair, and their copies are incomplete until then (%d): %s",
 			len(awaiting), strings.Join(awaiting, ", ")))
 	}
 	if doubt != nil {

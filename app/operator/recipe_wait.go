@@ -128,5 +128,5 @@ func (w *repairWait) checkTables(m *mirrorStatus) (final bool, err error) {
 	if len(blocked) > 0 || len(awaiting) == 0 {
 		return true, errors.Join(blocked...)
 	}
-	return false, fmt.Errorf("these tables still await a repair or a fill, so their copies are incomplete: %s", strings.Join(awaiting, ", "))
+	return false, fmt.Errorf("these tables still await a repair, so their copies are incomplete: %s", strings.Join(awaiting, ", "))
 }

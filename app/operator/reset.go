@@ -20,7 +20,7 @@ func (o *Operator) ResetSink(ctx context.Context, d *config.Destination, sink st
 		s := saved.Find(state.SinkID(d.Name, sink).Client)
 		switch {
 		case s.IsNew():
-			return nil, errcode.CLINotFound.Errorf("%s has no cursor in %s", s.ID, o.stateLocation()).WithFix("create one with: binlogmq cursor set")
+			return nil, errcode.CLINotFound.Errorf("%s has no saved position in %s", s.ID, o.stateLocation()).WithFix("create one with: binlogmq cursor set")
 		case s.Record == nil, errcode.Of(s.Err) == errcode.SinkStateUnreadable:
 			return nil, s.Err
 		case s.Rewind != nil:
@@ -48,11 +48,11 @@ func (o *Operator) ResetSink(ctx context.Context, d *config.Destination, sink st
 
 func (o *Operator) describeNewEpoch(reconcile Reconcile) {
 	if !reconcile.Enabled {
-		o.printf("Publishing resumes in a new epoch: repeated changes get new sequence numbers\nand reach consumers as duplicates.")
+		o.printf("Publishing resumes with new sequence numbers, so repeated changes\nreach consumers as duplicates.")
 		return
 	}
-	o.printf(`Publishing resumes in a new epoch. The next start reads the topics and omits
-changes that are already there. After a missing change, it publishes later
+	o.printf(`Publishing resumes with new sequence numbers. The next start reads the topics and
+omits changes that are already there. After a missing change, it publishes later
 changes again, so that the newest value of each row comes last.
 This needs read permission, the gtid and row headers, and up to 64 MiB of memory.
 No other producer may write the same transactions to these topics.`)

@@ -37,8 +37,8 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 			return sink != "" && s.ID != state.SinkID(d.Name, sink)
 		})
 		if sink != "" && len(retiring) == 0 {
-			return errcode.CLINotFound.Errorf("destination %s has no sink %q", d.Name, sink).
-				WithFixf("list the cursors with: %s", errcode.Command("cursor show", o.Config.Path()))
+			return errcode.CLINotFound.Errorf("pipeline %s has no sink %q", d.Name, sink).
+				WithFixf("list the saved positions with: %s", errcode.Command("cursor show", o.Config.Path()))
 		}
 		var footprints []*footprint
 		for _, s := range retiring {
@@ -56,7 +56,7 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 		}
 		whole := len(retiring) == len(saved.Subscriptions)
 		if whole {
-			o.printf("This DELETES all saved state of destination %s. No data topic is deleted.", d.Name)
+			o.printf("This DELETES all saved state of pipeline %s. No data topic is deleted.", d.Name)
 		} else {
 			o.printf("This DELETES the saved state of sink %s. No data topic is deleted, and other sinks are not affected.", sink)
 		}

@@ -67,7 +67,7 @@ Make sure that the current columns match the rows that are not yet published.`
 // ForgetSchemas deletes a destination's schema history, even if it is corrupt.
 func (o *Operator) ForgetSchemas(ctx context.Context, d *config.Destination) error {
 	return o.edit(ctx, d.Name, func(store meta.Backend, _ meta.Lease) error {
-		o.printf("This deletes all saved table definitions of destination %s.\n%s", d.Name, reloadNotice)
+		o.printf("This deletes all saved table definitions of pipeline %s.\n%s", d.Name, reloadNotice)
 		history := state.NewHistory(store, d.Name)
 		loadErr := history.Load(ctx)
 		if loadErr != nil {
@@ -113,7 +113,7 @@ func (o *Operator) ForgetTables(ctx context.Context, d *config.Destination, sele
 				return errcode.CLIUncleanShutdown.Errorf("rows of table %s were skipped after the history was last saved", t.Name).
 					WithFix("start binlogmq, stop it with SIGTERM, and rerun the command")
 			}
-			o.printf("This deletes the saved definition of table %s in destination %s.", t.Name, d.Name)
+			o.printf("This deletes the saved definition of table %s in pipeline %s.", t.Name, d.Name)
 		}
 		if !found {
 			return errcode.CLINotFound.Errorf("the schema history has no table that matches %s", tablefilter.JoinList(selected.Patterns()...)).

@@ -18,7 +18,7 @@ func (o *Operator) SkipTransaction(ctx context.Context, d *config.Destination, t
 	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, _ *state.Saved) (*proposal, error) {
 		before := editor.Before(t)
 		if len(before) == 0 {
-			return nil, errcode.CLINotFound.Errorf("no cursor of destination %s is before transaction %s, so there is nothing to skip", d.Name, t)
+			return nil, errcode.CLINotFound.Errorf("no cursor of pipeline %s is before transaction %s, so there is nothing to skip", d.Name, t)
 		}
 		for _, s := range before {
 			// A replay without the transaction would not match messages after the cursor.

@@ -63,7 +63,7 @@ func (o *Operator) checkTables(ctx context.Context, d *config.Destination, patte
 		return nil // a request does not need the source's credentials
 	}
 	if err := source.CheckTables(ctx, patterns); err != nil {
-		return errcode.CLIUsage.Errorf("destination %s: %w", d.Name, err)
+		return errcode.CLIUsage.Errorf("pipeline %s: %w", d.Name, err)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (o *Operator) CancelSnapshot(ctx context.Context, d *config.Destination, id
 				return err
 			}
 			if !slices.ContainsFunc(log.Status().Queue, func(r snapshot.Request) bool { return id == "" || r.ID == id }) {
-				return errcode.CLINotFound.Errorf("no matching snapshot is queued for destination %s", d.Name).WithFix("list them with: binlogmq snapshot status")
+				return errcode.CLINotFound.Errorf("no matching snapshot is queued for pipeline %s", d.Name).WithFix("list them with: binlogmq snapshot status")
 			}
 			return log.Cancel(ctx, id)
 		})
@@ -96,7 +96,7 @@ func (o *Operator) changeSnapshots(ctx context.Context, destination string, onli
 	}
 	err := online()
 	if err != nil && owned != nil {
-		err = fmt.Errorf("destination %s runs on %s: %w", destination, owned.Owner, err)
+		err = fmt.Errorf("pipeline %s runs on %s: %w", destination, owned.Owner, err)
 	}
 	return o.runningTarget(), err
 }

@@ -37,7 +37,7 @@ func (o *Operator) WaitSnapshot(ctx context.Context, d *config.Destination, id s
 		case err != nil:
 			return admin.SnapshotResult{}, err
 		default:
-			return admin.SnapshotResult{}, errcode.CLINotFound.Errorf("destination %s has no snapshot %s", d.Name, id).WithFix("list them with: binlogmq snapshot status")
+			return admin.SnapshotResult{}, errcode.CLINotFound.Errorf("pipeline %s has no snapshot %s", d.Name, id).WithFix("list them with: binlogmq snapshot status")
 		}
 		if err := retry.Sleep(ctx, snapshotPollInterval); err != nil {
 			return admin.SnapshotResult{}, err

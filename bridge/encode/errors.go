@@ -36,7 +36,7 @@ func (e *StopError) Transaction() (event.TxnID, bool) { return e.txn, e.txn != e
 // Error returns the problem, its location and the fix.
 func (e *StopError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "destination %s, sink %s: stopped", e.Destination, e.Sink)
+	fmt.Fprintf(&b, "pipeline %s, sink %s: stopped", e.Destination, e.Sink)
 	if e.Table != "" {
 		fmt.Fprintf(&b, " at table %s", e.Table)
 	}

@@ -75,7 +75,7 @@ func (p *Program) removed(t *event.Table, unreadable int) ([]bool, error) {
 		removed[i] = name == "" || how.action >= omitted
 	}
 	if len(selectors) > 0 && !slices.Contains(removed, false) && !slices.ContainsFunc(selectors, selector.isGuessed) {
-		return nil, selectors[0].errorf("no column is left").WithFix("exclude the table in the destination's tables")
+		return nil, selectors[0].errorf("no column is left").WithFix("exclude the table in the pipeline's tables")
 	}
 	return removed, nil
 }

@@ -27,7 +27,7 @@ type tableList struct {
 func NewExclusions(destination, sink []string) Exclusions {
 	sink = tablefilter.AsWritten(sink)
 	x := Exclusions{
-		{"destination", tablefilter.Exclusions(destination), tablefilter.Named(slices.Concat(destination, sink))},
+		{"pipeline", tablefilter.Exclusions(destination), tablefilter.Named(slices.Concat(destination, sink))},
 		{"sink", tablefilter.Exclusions(sink), tablefilter.Named(sink)},
 	}
 	return slices.DeleteFunc(x, func(l tableList) bool { return len(l.excluded.Patterns()) == 0 })

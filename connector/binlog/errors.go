@@ -53,7 +53,7 @@ func (e *transactionError) Unwrap() error { return e.error }
 func (e *StopError) Error() string {
 	var location []string
 	if e.Destination != "" {
-		location = append(location, "destination "+e.Destination)
+		location = append(location, "pipeline "+e.Destination)
 	}
 	if e.Table != "" {
 		location = append(location, "table "+e.Schema+"."+e.Table)
@@ -82,7 +82,7 @@ func (l *location) addPosition(err error, start uint64) error {
 	if !errors.Is(err, ErrMalformed) || IsStop(err) {
 		return err
 	}
-	return fmt.Errorf("destination %s: %s:%d: %w", l.opt.Destination, l.file, start, err)
+	return fmt.Errorf("pipeline %s: %s:%d: %w", l.opt.Destination, l.file, start, err)
 }
 
 // blameTransaction names the open transaction in an error that its contents

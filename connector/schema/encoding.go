@@ -101,7 +101,7 @@ func (h *History) encode(dst []byte) ([]byte, error) {
 		err = &binlog.StopError{
 			Code: errcode.SchemaHistoryTooLarge, Err: ErrTooLarge,
 			Problem: fmt.Sprintf("cannot save %d bytes of table definitions (limit %d)", len(data), tablepool.MaxBytes),
-			Fix:     "split the tables over several destinations, or let lagging cursors advance",
+			Fix:     "split the tables over several pipelines, or let lagging saved positions advance",
 		}
 	}
 	return data, err

@@ -67,7 +67,7 @@ func (l *Log) Beyond(ctx context.Context, was, now int64) (int64, error) {
 // in between, call it again.
 func (l *Log) Rejoin(ctx context.Context, client string, was, now, oldest int64) error {
 	if now < 0 {
-		return fmt.Errorf("destination %s: snapshots: client %s cannot rejoin at ordinal %d", l.store.Destination(), client, now)
+		return fmt.Errorf("pipeline %s: snapshots: client %s cannot rejoin at ordinal %d", l.store.Destination(), client, now)
 	}
 	return l.change(ctx, func(v *view) error {
 		s, left := v.state, v.chunks

@@ -85,8 +85,8 @@ func (l *Log) Import(ctx context.Context, docs []Document, oldest int64) error {
 		return err
 	}
 	if since := max(v.last(), v.Passed, v.Reached); since > oldest && (v.Life != t.Life || v.next() != t.next() || v.Base != t.Base) {
-		return errcode.SnapshotPositionLost.Errorf("destination %s: the export predates snapshot chunks up to ordinal %d, so its ordinals are obsolete", l.store.Destination(), since).
-			WithFix("move to that position with new ordinals: binlogmq cursor set")
+		return errcode.SnapshotPositionLost.Errorf("pipeline %s: the export predates snapshot chunks up to ordinal %d, so its ordinals are obsolete", l.store.Destination(), since).
+			WithFix("move to that position instead: binlogmq cursor set")
 	}
 	if len(docs) == 0 {
 		if v.Base <= oldest {

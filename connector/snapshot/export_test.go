@@ -94,7 +94,7 @@ func TestExport(t *testing.T) {
 	at(l, 10, "x")
 	at(l, 20, y)
 	must(t, l.Append(ctx, chunkAt(table, "one", 130, "z")))
-	if err := l.Import(ctx, docs, 5); err == nil || !strings.Contains(err.Error(), "destination shop: the export predates snapshot chunks up to ordinal 132") {
+	if err := l.Import(ctx, docs, 5); err == nil || !strings.Contains(err.Error(), "pipeline shop: the export predates snapshot chunks up to ordinal 132") {
 		t.Error(err)
 	}
 	if err := l.Import(ctx, nil, 5); err == nil {

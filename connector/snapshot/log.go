@@ -444,7 +444,7 @@ func (l *Log) Append(ctx context.Context, c *Chunk) error {
 			return ErrEnded
 		}
 		if err := c.check(v.last()); err != nil {
-			return fmt.Errorf("destination %s: snapshot %s: %w", l.store.Destination(), c.After.Request, err)
+			return fmt.Errorf("pipeline %s: snapshot %s: %w", l.store.Destination(), c.After.Request, err)
 		}
 		n := v.next()
 		snap := *c.Snapshot

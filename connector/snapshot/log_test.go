@@ -639,7 +639,7 @@ func TestCorrupt(t *testing.T) {
 				t.Errorf("%s %s: %v", name, how, err)
 				continue
 			}
-			if s := err.Error(); !strings.Contains(s, name[:len("snapshot")]) || !strings.Contains(s, "destination shop") || !strings.Contains(s, "from a backup") {
+			if s := err.Error(); !strings.Contains(s, name[:len("snapshot")]) || !strings.Contains(s, "pipeline shop") || !strings.Contains(s, "from a backup") {
 				t.Errorf("%s %s: %v", name, how, err)
 			}
 			if name != logDocument && !strings.Contains(err.Error(), `"`+name+`"`) && !strings.Contains(err.Error(), `"snapshot-`) {

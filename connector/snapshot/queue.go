@@ -56,7 +56,7 @@ func (s *state) request(id string) (Request, bool) {
 func (l *Log) Cancel(ctx context.Context, id string) error {
 	return l.change(ctx, func(v *view) error {
 		if id != "" && !v.queued(id) {
-			return fmt.Errorf("destination %s: snapshot %q is not queued; queued snapshots: %v", l.store.Destination(), id, v.ids())
+			return fmt.Errorf("pipeline %s: snapshot %q is not queued; queued snapshots: %v", l.store.Destination(), id, v.ids())
 		}
 		return l.end(ctx, v, func(r *Request) bool { return id == "" || r.ID == id }, true)
 	})

@@ -122,7 +122,7 @@ func decode(data []byte, v any) error {
 	return nil
 }
 
-const damagedRemedy = "restore it and the cursors from a backup"
+const damagedRemedy = "restore it and the saved positions from a backup"
 
 // Damaged returns the error for a corrupt document. It matches ErrDamaged and
 // stops the destination (I3), because ordinals cannot be reproduced without the

@@ -32,7 +32,7 @@ func sinkLogger(log *slog.Logger, d *config.Destination, s *config.Sink) *slog.L
 // sink.
 func BridgeOptions(d *config.Destination, s *config.Sink, c bridge.Client, out sink.Sink, drain time.Duration, log *slog.Logger) (_ bridge.Options, err error) {
 	fail := func(err error) (bridge.Options, error) {
-		return bridge.Options{}, fmt.Errorf("destination %s, sink %s: %w", d.Name, s.Name, err)
+		return bridge.Options{}, fmt.Errorf("pipeline %s, sink %s: %w", d.Name, s.Name, err)
 	}
 	o := bridge.NewOptions(d, s)
 	if o.Codec, err = newCodec(s, sinkLogger(log, d, s)); err != nil {

@@ -119,7 +119,7 @@ type DefaultChange struct {
 
 // VersionedChange is the change of system_versioned from one value to another.
 func VersionedChange(was, now string) DefaultChange {
-	return DefaultChange{sinkDefault{place: "the destination", key: "system_versioned", changes: "keys and rows"}, was, now}
+	return DefaultChange{sinkDefault{place: "the pipeline", key: "system_versioned", changes: "keys and rows"}, was, now}
 }
 
 // DefaultChanges compares a sink with the output settings that it last ran with, which may be nil.

@@ -43,7 +43,7 @@ func UndecidedColumns(ctx context.Context, source Source, d *config.Destination,
 		}
 	})
 	if len(ofDestination.columns) > 0 {
-		stops = append(stops, ofDestination.stop(s, "destination"))
+		stops = append(stops, ofDestination.stop(s, "pipeline"))
 	}
 	if len(ofSink.columns) > 0 {
 		stops = append(stops, ofSink.stop(s, "sink"))

@@ -42,5 +42,5 @@ func renameFix(d *config.Destination, s *config.Sink) string {
 			name = database
 		}
 	}
-	return "give this destination a name of its own: `name: " + name + "`"
+	return "give this pipeline a name of its own: `name: " + name + "`"
 }

@@ -53,10 +53,10 @@ func TestNameForAPipelineWhoseNameIsTaken(t *testing.T) {
 		sinks  int
 		want   string
 	}{
-		{"mysql", []string{"crm.*"}, 1, "destination .*`name: crm`"},
-		{"crm", []string{"crm.*"}, 1, "destination .*`name: crm_[0-9a-f]{8}`"},
-		{"mysql", []string{"!crm.cards"}, 1, "destination .*`name: mysql_[0-9a-f]{8}`"},
-		{"mysql", []string{"tenant_*.*"}, 1, "destination .*`name: mysql_[0-9a-f]{8}`"},
+		{"mysql", []string{"crm.*"}, 1, "pipeline .*`name: crm`"},
+		{"crm", []string{"crm.*"}, 1, "pipeline .*`name: crm_[0-9a-f]{8}`"},
+		{"mysql", []string{"!crm.cards"}, 1, "pipeline .*`name: mysql_[0-9a-f]{8}`"},
+		{"mysql", []string{"tenant_*.*"}, 1, "pipeline .*`name: mysql_[0-9a-f]{8}`"},
 		{"mysql", []string{"crm.*"}, 2, "sink .*`name: kafka_[0-9a-f]{8}`"},
 	} {
 		d := &config.Destination{Name: c.name, Tables: c.tables, Sinks: make([]config.Sink, c.sinks)}

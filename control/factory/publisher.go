@@ -45,7 +45,7 @@ func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, cli
 	o.Identity.RenameFix = renameFix(d, s)
 	b, err := bridge.New(o)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("destination %s, sink %s: %w", d.Name, s.Name, err), out.Close(context.Background()))
+		return nil, errors.Join(fmt.Errorf("pipeline %s, sink %s: %w", d.Name, s.Name, err), out.Close(context.Background()))
 	}
 	return &Publisher{Config: s, Sink: out, Bridge: b}, nil
 }

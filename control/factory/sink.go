@@ -132,7 +132,7 @@ func NewSink(s *config.Sink, env SinkEnv) (out sink.Sink, err error) {
 		out, err = file.New(file.Options{File: *s.File, Env: common, Stdout: env.Stdout, Probe: env.Owner == nil})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("destination %s, sink %s: %w", env.Destination, s.Name, err)
+		return nil, fmt.Errorf("pipeline %s, sink %s: %w", env.Destination, s.Name, err)
 	}
 	return out, nil
 }

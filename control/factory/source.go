@@ -45,11 +45,11 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 	tablefilter.Observe(tables, k.OnTable)
 	tls, err := d.Source.TLS.Client()
 	if err != nil {
-		return nil, fmt.Errorf("destination %s: source.%w", d.Name, err)
+		return nil, fmt.Errorf("pipeline %s: source.%w", d.Name, err)
 	}
 	password, err := mysqlPassword("source", d.Source.User, d.Source.PasswordFile, d.Source.AWSIAM)
 	if err != nil {
-		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
+		return nil, fmt.Errorf("pipeline %s: %w", d.Name, err)
 	}
 	columns, err := columnSelector(d, k)
 	if err != nil {
@@ -81,7 +81,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Mirrors: mirrors, RepairsCascades: mirrors > 0 && mirrors == len(d.Sinks),
 	})
 	if err != nil {
-		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
+		return nil, fmt.Errorf("pipeline %s: %w", d.Name, err)
 	}
 	return c, nil
 }

@@ -182,7 +182,7 @@ func (c *chooser) offer() {
 		c.move(FromLatest)
 	}
 	if f.Client != "" && c.subs[0].Role == state.Client {
-		c.add(Choice{Write: e.Forget(c.subs[0])}, Forget, "delete the client's cursor", admin.Effect{Deletes: "its position"})
+		c.add(Choice{Write: e.Forget(c.subs[0])}, Forget, "delete the client's saved position", admin.Effect{Deletes: "its position"})
 	}
 }
 
@@ -258,17 +258,17 @@ func (c *chooser) reset() {
 	if !impossible && !slices.ContainsFunc(subs, func(s *subscription) bool { return s.Role <= state.Rewinding && !c.p.canReconcile(s) }) {
 		if w, err := c.Reset(subs, Reconcile{Enabled: true}); err == nil {
 			w.Drift = drift
-			c.add(Choice{Write: w}, Reconciled, "continue at the cursor in a new epoch, and omit the changes that the topics already hold"+refill,
+			c.add(Choice{Write: w}, Reconciled, "continue at the saved position with new sequence numbers, and omit the changes that the topics already hold"+refill,
 				admin.Effect{Skips: lost, Repeats: "only changes that follow a missing one"})
 		}
 	}
 	w, _ := c.Reset(subs, Reconcile{})
 	w.Drift = drift
-	c.add(Choice{Write: w}, Reset, "continue at the cursor in a new epoch"+refill, admin.Effect{Skips: lost, Repeats: "any messages that were published after its cursor"})
+	c.add(Choice{Write: w}, Reset, "continue at the saved position with new sequence numbers"+refill, admin.Effect{Skips: lost, Repeats: "any messages that were published after its saved position"})
 }
 
 // RepeatedSnapshotRows is what a skip repeats although the sink reconciles, which recognizes only changes from the binlog.
-const RepeatedSnapshotRows = "any snapshot rows that were published after its cursor"
+const RepeatedSnapshotRows = "any snapshot rows that were published after its saved position"
 
 func (c *chooser) skip() {
 	t := c.failure.Transaction
@@ -294,7 +294,7 @@ func (c *chooser) skip() {
 		effect := admin.Effect{Sink: s.Name(), Skips: "the unpublished changes of " + t.String()}
 		switch {
 		case unclean(s) && !c.p.canReconcile(s), s.Rewind != nil && !c.failure.Reading:
-			effect.Repeats = "any messages that were published after its cursor"
+			effect.Repeats = "any messages that were published after its saved position"
 		case unclean(s) && s.Attached && s.Ordinal() < c.p.LastChunk:
 			effect.Repeats = RepeatedSnapshotRows
 		}
@@ -347,9 +347,9 @@ func (c *chooser) move(name string) {
 			effect.Repeats = ""
 			for _, s := range c.subs {
 				if !s.HasPosition() {
-					effect.Repeats = "all published changes that the source still has, for a sink without a cursor"
+					effect.Repeats = "all published changes that the source still has, for a sink without a saved position"
 				} else if effect.Repeats == "" && unclean(s) && (!p.canReconcile(s) || byFile(s)) {
-					effect.Repeats = "any messages that were published after its cursor"
+					effect.Repeats = "any messages that were published after its saved position"
 				}
 			}
 		}
@@ -368,7 +368,7 @@ func (c *chooser) move(name string) {
 const UnpublishedRewind = "if the sink began this rewind by itself, it has never published those changes, and they are lost"
 
 func (c *chooser) cancelRewind() {
-	c.add(Choice{Write: EndRewindEarly(c.subs[0])}, CancelRewind, "end the rewind, and continue at the sink's own cursor",
+	c.add(Choice{Write: EndRewindEarly(c.subs[0])}, CancelRewind, "end the rewind, and continue at the sink's own saved position",
 		admin.Effect{Skips: "the rest of the rewind, so consumers may keep old values; " + UnpublishedRewind})
 }
 
@@ -387,7 +387,7 @@ func (c *chooser) discardSnapshots() {
 	}
 	w.ResetSnapshots = true
 	c.add(Choice{Write: w, Exclusive: true}, Discard, "discard the snapshot state; request unfinished snapshots again afterwards",
-		admin.Effect{Deletes: "queued and unfinished snapshots", Repeats: "any messages that were published after its cursor"})
+		admin.Effect{Deletes: "queued and unfinished snapshots", Repeats: "any messages that were published after its saved position"})
 }
 
 func (c *chooser) discard() {

@@ -165,7 +165,7 @@ func assignOrdinals(positions []*cursorPosition, counted []int64) error {
 			p.ordinal = counted[i] + shift
 		}
 		if p.ordinal < 0 {
-			return errcode.Errorf("%s would resume before the destination's first position", p.id).
+			return errcode.Errorf("%s would resume before the pipeline's first position", p.id).
 				WithFixf("first move all cursors there, which repeats later changes: binlogmq cursor set --at %s:%d", p.at.File, p.at.Offset)
 		}
 	}

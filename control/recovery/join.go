@@ -172,7 +172,7 @@ func (p *planner) attach(s *subscription, at event.Position, ordinal, oldest int
 // rewindFrom handles a position before the start of the numbering.
 func (p *planner) rewindFrom(s *subscription, anchor event.Cursor) Step {
 	if s.Role == state.Client {
-		return Stop{errcode.StateCursorDiverged.Wrap(fmt.Errorf("the cursor of %s is before the start of the destination's numbering", s.ID))}
+		return Stop{errcode.StateCursorDiverged.Wrap(fmt.Errorf("the cursor of %s is before the start of the pipeline's numbering", s.ID))}
 	}
 	step := p.attach(s, anchor.Position, anchor.Ordinal, anchor.Ordinal)
 	step.Rewind = &s.Record.Cursor.Position

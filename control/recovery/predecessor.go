@@ -117,7 +117,7 @@ func formerNames(n *state.Neighbor, settings *Settings) (lines []string) {
 		lines = append(lines, "`deployment: "+n.Deployment+"`")
 	}
 	if n.Name != settings.Name && !n.IsSibling() {
-		lines = append(lines, "`name: "+n.Name+"` in the destination")
+		lines = append(lines, "`name: "+n.Name+"` in the pipeline")
 	}
 	return lines
 }
@@ -158,11 +158,11 @@ func sameOutput(s *subscription, sink *config.Sink, destination string) bool {
 // Err returns the error that stops the new destination.
 func (f *Predecessor) Err() error {
 	from := f.Heirs[0].From
-	fix := "move the sink back to destination " + f.Name
+	fix := "move the sink back to pipeline " + f.Name
 	if len(f.lines) > 0 {
-		fix = "keep that cursor with " + strings.Join(f.lines, " and ")
+		fix = "keep that saved position with " + strings.Join(f.lines, " and ")
 	}
-	return errcode.StatePredecessor.Errorf("a new start could skip changes, because %s of deployment %s has an unused cursor for tables of this source, at %s",
+	return errcode.StatePredecessor.Errorf("a new start could skip changes, because %s of deployment %s has an unused saved position for tables of this source, at %s",
 		from.ID, f.Deployment, shortPosition(from.Record.Cursor.Position)).
 		WithFix(fix)
 }
@@ -187,7 +187,7 @@ func (p *planner) checkPredecessor() Step {
 
 // takeOver offers to continue from the cursors of the predecessor, which stay as they are.
 func (c *chooser) takeOver() {
-	const summary = "continue from the cursors of the predecessor, in a new epoch"
+	const summary = "continue from the saved positions of the predecessor, with new sequence numbers"
 	choice := Choice{Moves: true, Exclusive: true}
 	found := c.p.facts.Predecessor
 	if _, asked := c.p.facts.Answers[Question{Kind: Preceded}]; !asked {
@@ -231,7 +231,7 @@ func (c *chooser) takeOver() {
 func (c *chooser) inherit(s *subscription) (_ *meta.Record, repeats string) {
 	if s.Rewind != nil {
 		w, _ := c.Move([]*subscription{s}, s.Rewind.Cursor.Position, Reconcile{}) // only reconciling can fail
-		return w.Cursors[0].Record, "the changes since the cursor of its unfinished rewind"
+		return w.Cursors[0].Record, "the changes since the saved position of its unfinished rewind"
 	}
 	r := c.p.detached(s)
 	r.Numbering.Unrepeatable = false
@@ -248,7 +248,7 @@ func (c *chooser) inherit(s *subscription) (_ *meta.Record, repeats string) {
 	case reconciles:
 		return r, "only changes that follow a missing one"
 	case mayBeAhead:
-		return r, "any messages that were published after its cursor"
+		return r, "any messages that were published after its saved position"
 	}
 	return r, ""
 }

@@ -106,7 +106,7 @@ func TestTakeoverAnnouncesRepeats(t *testing.T) {
 	stops, err := f.executor().Stops(t.Context(), nil, "")
 	must(t, err)
 	repeats := stops[0].Choice(recovery.TakeOver).Effects[0].Repeats
-	if !strings.Contains(repeats, "published after its cursor") || !strings.Contains(repeats, "every current row") {
+	if !strings.Contains(repeats, "published after its saved position") || !strings.Contains(repeats, "every current row") {
 		t.Errorf("it repeats: %s", repeats)
 	}
 	f.decide(recovery.TakeOver)

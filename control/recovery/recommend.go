@@ -51,7 +51,7 @@ func (r Recommendation) Action() string {
 	return map[string]string{
 		"":           "apply the edit",
 		Retry:        "try again",
-		TakeOver:     "continue from that cursor",
+		TakeOver:     "continue from that saved position",
 		Reconciled:   "continue, and omit the changes that the topics already hold",
 		Reset:        "continue, and accept that some messages may repeat",
 		ReloadSchema: "read the table definitions from the source again",

@@ -111,9 +111,9 @@ func (p *planner) finishOldNumbering(s *subscription) Step {
 		return Stop{errcode.EngineReplayImpossible.Errorf("%s: %s: %w", s.ID, p.serverChange(s), bridge.ErrUnfinished).
 			WithFix("run the previous configuration until a graceful shutdown")}
 	case unfinished && moved && !identifiable(s) && !p.output(s).Transactional:
-		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s may have published messages after its cursor that cannot be recognized, and %s", s.ID, p.serverChange(s))}
+		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s may have published messages after its saved position that cannot be recognized, and %s", s.ID, p.serverChange(s))}
 	case unfinished && !repeatable && (p.outputChanged(s) || !moved && !identifiable(s)):
-		return Stop{errcode.EngineReplayImpossible.Errorf("%s may have published messages after its cursor, and the snapshot rows among them are no longer saved", s.ID)}
+		return Stop{errcode.EngineReplayImpossible.Errorf("%s may have published messages after its saved position, and the snapshot rows among them are no longer saved", s.ID)}
 	case repeatable || !unclean(s) || !p.output(s).Transactional:
 		return nil
 	}

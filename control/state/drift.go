@@ -56,7 +56,7 @@ func LoadDrift(ctx context.Context, store meta.Documents, destination string) (*
 	l.clock.Resume(document.Newest())
 	ledger, err := drift.Decode(&document, l.timestamp())
 	if err != nil {
-		return l, fmt.Errorf("document %s of destination %s: %w", DriftDocument, destination, errors.Join(meta.ErrDamaged, err))
+		return l, fmt.Errorf("document %s of pipeline %s: %w", DriftDocument, destination, errors.Join(meta.ErrDamaged, err))
 	}
 	l.ledger = *ledger
 	return l, nil
@@ -81,7 +81,7 @@ func (l *DriftLog) Import(ctx context.Context, exported []byte) error {
 	}
 	var document drift.Document
 	if err := json.Unmarshal(exported, &document); err != nil {
-		return errcode.CLIImportInvalid.Errorf("the drift records of destination %s are invalid: %w", l.destination, err)
+		return errcode.CLIImportInvalid.Errorf("the drift records of pipeline %s are invalid: %w", l.destination, err)
 	}
 	document.Outboxes = append(document.Outboxes, kept...)
 	return saveJSON(ctx, l.store, l.destination, DriftDocument, document)

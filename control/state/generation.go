@@ -50,7 +50,7 @@ func (g Generation) Admit(destination string, r Revision) error {
 	if !g.Outdates(r) {
 		return nil
 	}
-	return errcode.ControlConfigOutdated.Errorf("this node's settings for destination %s were replaced at %s", destination, g.Loaded.UTC().Format(time.RFC3339))
+	return errcode.ControlConfigOutdated.Errorf("this node's settings for pipeline %s were replaced at %s", destination, g.Loaded.UTC().Format(time.RFC3339))
 }
 
 // Advance saves r as the successor of g, if it differs.

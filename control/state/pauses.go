@@ -87,7 +87,7 @@ func loadJSON(ctx context.Context, store meta.Documents, destination, name strin
 		return err
 	}
 	if err := json.Unmarshal(data, v); err != nil {
-		return errcode.Errorf("document %s of destination %s is %w: %w", name, destination, meta.ErrDamaged, err).WithFix("restore it from a backup")
+		return errcode.Errorf("document %s of pipeline %s is %w: %w", name, destination, meta.ErrDamaged, err).WithFix("restore it from a backup")
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func publishedTables(d *config.Destination, clients []string) map[string][]strin
 // configured defaults. Its errors wrap admin.ErrOrder.
 func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot.Request, error) {
 	fail := func(format string, args ...any) (snapshot.Request, error) {
-		return snapshot.Request{}, errcode.SnapshotRequestRejected.Errorf("destination %s: %w: %w", d.Name, admin.ErrOrder, fmt.Errorf(format, args...))
+		return snapshot.Request{}, errcode.SnapshotRequestRejected.Errorf("pipeline %s: %w: %w", d.Name, admin.ErrOrder, fmt.Errorf(format, args...))
 	}
 	if o.ID != "" || o.Reason != "" || o.At != "" {
 		return fail("id, reason and at are read-only")
@@ -135,7 +135,7 @@ func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair,
 	case repair.Size() > snapshot.MaxRepairBytes:
 		return nil, fmt.Errorf("repair has %d bytes of rows, and %d are allowed", repair.Size(), snapshot.MaxRepairBytes)
 	case !captured.MayTakeNamed(wanted.Schema + "." + wanted.Table):
-		return nil, fmt.Errorf("%s.%s is not in the destination's tables", wanted.Schema, wanted.Table)
+		return nil, fmt.Errorf("%s.%s is not in the pipeline's tables", wanted.Schema, wanted.Table)
 	}
 	return repair, nil
 }
@@ -147,14 +147,14 @@ func checkScope(d *config.Destination, o *admin.SnapshotOrder, wanted *tablefilt
 		return err
 	}
 	if out := captured.Outside(o.Tables); len(out) > 0 {
-		return fmt.Errorf("%s is not in the destination's tables, %s: add it there and reload first", strings.Join(out, ", "), patternsText(captured))
+		return fmt.Errorf("%s is not in the pipeline's tables, %s: add it there and reload first", strings.Join(out, ", "), patternsText(captured))
 	}
 	for _, table := range slices.Sorted(maps.Keys(o.Where)) {
 		if !wanted.MayTakeNamed(table) {
 			return fmt.Errorf("the condition for %s is for a table that the snapshot does not read, as its tables are %s", table, patternsText(wanted))
 		}
 		if !captured.MayTakeNamed(table) {
-			return fmt.Errorf("the condition for %s is for a table that is not in the destination's tables: add it there and reload first", table)
+			return fmt.Errorf("the condition for %s is for a table that is not in the pipeline's tables: add it there and reload first", table)
 		}
 	}
 	return nil

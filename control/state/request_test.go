@@ -24,13 +24,13 @@ func TestRequestsOutsideTheCapturedTables(t *testing.T) {
 		"repair, too large":     {repair("item", make([]byte, 1<<20)), "are allowed"},
 		"repair, left out":      {repair("secret", []byte{0}), "shop.secret is not in"},
 		"some":                  {admin.SnapshotOrder{Tables: []string{"*.item", "!shop.x", "log.DAY_1"}}, ""},
-		"elsewhere":             {admin.SnapshotOrder{Tables: []string{"shop.a", "other.*"}}, "other.* is not in the destination's tables, shop.*, !shop.secret*, Log.day_?: add it there and reload first"},
+		"elsewhere":             {admin.SnapshotOrder{Tables: []string{"shop.a", "other.*"}}, "other.* is not in the pipeline's tables, shop.*, !shop.secret*, Log.day_?: add it there and reload first"},
 		"expression":            {admin.SnapshotOrder{Tables: []string{`shop\..*`}}, "regular expression"},
 		"left out":              {admin.SnapshotOrder{Tables: []string{"shop.secret_1"}}, "shop.secret_1 is not in"},
 		"condition":             {admin.SnapshotOrder{Where: map[string]string{"shop.orders": "id > 5"}}, ""},
 		"case":                  {admin.SnapshotOrder{Where: map[string]string{"SHOP.orders": "id > 5"}}, ""},
 		"condition, not read":   {admin.SnapshotOrder{Where: map[string]string{"shop.item": "id > 5"}}, "condition for shop.item is for a table that the snapshot does not read, as its tables are shop.order*"},
-		"condition, of another": {admin.SnapshotOrder{Tables: []string{"*.*"}, Where: map[string]string{"other.a": "id > 5"}}, "condition for other.a is for a table that is not in the destination's"},
+		"condition, of another": {admin.SnapshotOrder{Tables: []string{"*.*"}, Where: map[string]string{"other.a": "id > 5"}}, "condition for other.a is for a table that is not in the pipeline's"},
 	} {
 		_, err := NewSnapshotRequest(d, &c.o)
 		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, admin.ErrOrder) || !strings.Contains(err.Error(), c.want)) {

@@ -102,7 +102,7 @@ func (d *Destination) Load(ctx context.Context) (_ *Saved, err error) {
 		}
 		c := &sub.Record.Cursor
 		if sub.Attached && sub.Err == nil && d.lacksChunks(ctx, sub) {
-			sub.Err = errcode.StateInconsistent.Errorf("the cursor of %s is before snapshot chunks that were already deleted", sub.ID)
+			sub.Err = errcode.StateInconsistent.Errorf("the saved position of %s is before snapshot chunks that were already deleted", sub.ID)
 		}
 		// Without GTIDs, only the chunks tell a transaction from a chunk. If they are
 		// gone, assume a chunk, which repeats rows rather than skips them.

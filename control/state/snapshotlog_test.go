@@ -161,7 +161,7 @@ func TestSnapshotsCorrupt(t *testing.T) {
 		if !errors.As(err, &stop) || !errors.Is(err, snapshot.ErrDamaged) || stop.Destination != "shop" {
 			t.Fatal(name, err)
 		}
-		for _, want := range []string{"destination shop", `"` + name + `"`, path, "SNAPSHOT_STATE_CORRUPT", "from a backup"} {
+		for _, want := range []string{"pipeline shop", `"` + name + `"`, path, "SNAPSHOT_STATE_CORRUPT", "from a backup"} {
 			if !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: no %q in %v", name, want, err)
 			}

@@ -129,11 +129,11 @@ func (d *Destination) CheckVersioned(ctx context.Context, declaredPeriods func(c
 	case err != nil || len(tables) == 0:
 		return err
 	case d.hasCurrentRows():
-		return errcode.EngineDefaultChanged.Errorf("destination %s has published only the current rows of %s, so it cannot return to system_versioned: live",
+		return errcode.EngineDefaultChanged.Errorf("pipeline %s has published only the current rows of %s, so it cannot return to system_versioned: live",
 			d.Config.Name, tables[0].Name).
 			WithFix("remove that line, or use raw for history rows")
 	}
-	return factory.VersionedChange(config.VersionedLive, config.VersionedCurrent).Stop("destination "+d.Config.Name, tables)
+	return factory.VersionedChange(config.VersionedLive, config.VersionedCurrent).Stop("pipeline "+d.Config.Name, tables)
 }
 
 func mayHavePublished(c Cursor) bool {

@@ -61,8 +61,8 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: Destination {{ $labels.destination }} is failing
-          description: Run binlogmq status for the error, its fix and how long the source keeps the binlog. If the destination has stopped, run binlogmq recover.
+          summary: Pipeline {{ $labels.destination }} is failing
+          description: Run binlogmq status for the error, its fix and how long the source keeps the binlog. If the pipeline has stopped, run binlogmq recover.
 
       - alert: BinlogmqDestinationWithoutOwner
         # Any owner in the job and namespace counts. Otherwise a label such as zone would make a healthy standby page.
@@ -78,7 +78,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: No node owns destination {{ $labels.destination }}
+          summary: No node owns pipeline {{ $labels.destination }}
           description: Check the state store, and run binlogmq status on each node.
 
       - alert: BinlogmqSinkFailing
@@ -158,8 +158,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Destination {{ $labels.destination }} lags by {{ $value | humanizeDuration }}
-          description: A full ring buffer points to a sink; an empty one to the source or the network.
+          summary: Pipeline {{ $labels.destination }} lags by {{ $value | humanizeDuration }}
+          description: A full buffer points to a sink; an empty one to the source or the network.
 
       - alert: BinlogmqSourceLagging
         expr: binlogmq_source_replica_delay_seconds > 300 unless ignoring (instance, pod) binlogmq:failing
@@ -191,14 +191,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A node of {{ $labels.destination }} cannot reach the state store
-          description: Run binlogmq status to find the node. It cannot own a destination until it reconnects.
+          description: Run binlogmq status to find the node. It cannot own a pipeline until it reconnects.
 
       - alert: BinlogmqColumnsUnprotected
         expr: max without (instance, pod, reason) (binlogmq_column_rule_warnings) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: Destination {{ $labels.destination }} may publish values that a column rule should protect
+          summary: Pipeline {{ $labels.destination }} may publish values that a column rule should protect
           description: Run binlogmq status for the rule and the fix.
 
       - alert: BinlogmqTablesHeldBack
@@ -206,7 +206,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: Destination {{ $labels.destination }} holds back the rows of tables that were made from excluded or filtered ones
+          summary: Pipeline {{ $labels.destination }} holds back the rows of tables that were made from excluded or filtered ones
           description: Run binlogmq status for the tables, and for the line that publishes or excludes them.
 
       - alert: BinlogmqHangingTransaction

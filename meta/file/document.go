@@ -24,7 +24,7 @@ func documentName(destination, name string) (string, error) {
 	}
 	file := meta.Escape(destination) + "@" + name + documentSuffix
 	if len(file) > maxFileName {
-		return "", fmt.Errorf("destination %s: its name is too long for a file name", destination)
+		return "", fmt.Errorf("pipeline %s: its name is too long for a file name", destination)
 	}
 	return file, nil
 }

@@ -125,7 +125,7 @@ func fileName(id meta.Identity) (string, error) {
 	}
 	name := meta.Escape(id.Destination) + "@" + id.Client + suffix
 	if len(name) > maxFileName {
-		return "", fmt.Errorf("destination %s: its name is too long for a file name", id.Destination)
+		return "", fmt.Errorf("pipeline %s: its name is too long for a file name", id.Destination)
 	}
 	return name, nil
 }
@@ -150,7 +150,7 @@ func (s records) Load(_ context.Context, id meta.Identity) (*meta.Record, error)
 		return nil, fmt.Errorf("%s: %w", id, meta.ErrNotFound)
 	}
 	if err != nil {
-		return nil, errcode.StateAccess.Errorf("read the cursor of %s: %w", id, err)
+		return nil, errcode.StateAccess.Errorf("read the saved position of %s: %w", id, err)
 	}
 	got, r, err := meta.DecodeRecord(data)
 	if err == nil && got != id {
@@ -188,12 +188,12 @@ func (s records) Save(_ context.Context, id meta.Identity, r *meta.Record) error
 	}
 	data, err := meta.EncodeRecord(id, r)
 	if err != nil {
-		return fmt.Errorf("cursor of %s: %w", id, err)
+		return fmt.Errorf("saved position of %s: %w", id, err)
 	}
 	path := filepath.Join(s.dir, name)
 	tmp := filepath.Join(s.dir, "."+name+".tmp")
 	if err := s.replace(path, tmp, data); err != nil {
-		return errcode.StateAccess.Errorf("cursor of %s not saved: %w", id, err)
+		return errcode.StateAccess.Errorf("position of %s not saved: %w", id, err)
 	}
 	return nil
 }
@@ -266,7 +266,7 @@ func (s records) Delete(_ context.Context, id meta.Identity) error {
 		err = s.syncDir()
 	}
 	if err != nil {
-		return errcode.StateAccess.Errorf("cursor of %s not deleted: %w", id, err)
+		return errcode.StateAccess.Errorf("position of %s not deleted: %w", id, err)
 	}
 	return nil
 }

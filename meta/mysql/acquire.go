@@ -80,7 +80,7 @@ func (s *Store) reserve(destination string) error {
 		return errClosed
 	}
 	if _, held := s.leases[destination]; held {
-		return fmt.Errorf("destination %s: this process already holds the lease, or has not released it", destination)
+		return fmt.Errorf("pipeline %s: this process already holds the lease, or has not released it", destination)
 	}
 	s.leases[destination] = nil
 	s.join()

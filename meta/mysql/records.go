@@ -135,7 +135,7 @@ func queryState(c *conn, destination string, minRevision int64, visit func(row),
 	}, "SELECT "+columns+", part IS NOT NULL, IFNULL((SELECT l.revision FROM {leases} l WHERE l.{ours} AND l.destination = %s), 0) "+
 		"FROM (SELECT 1) at_least_one_row LEFT JOIN {state} ON {ours} AND "+condition+" ORDER BY part", append([]any{destination}, args...)...)
 	if err == nil && revision < minRevision {
-		return 0, fmt.Errorf("stale read of destination %s: revision %d instead of %d", destination, revision, minRevision)
+		return 0, fmt.Errorf("stale read of pipeline %s: revision %d instead of %d", destination, revision, minRevision)
 	}
 	return revision, err
 }

@@ -56,5 +56,5 @@ func requireRecovered(c *conn, destination string, l leaseRow) error {
 	if len(outdated) > 0 {
 		destination += ", for these sinks: " + strings.Join(outdated, ", ")
 	}
-	return errcode.StateRolledBack.Errorf("the state database has lost writes of destination %s", destination)
+	return errcode.StateRolledBack.Errorf("the state database has lost writes of pipeline %s", destination)
 }

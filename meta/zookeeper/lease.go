@@ -129,7 +129,7 @@ func (l *lease) Release(ctx context.Context) error {
 	if err == nil || errors.Is(err, zk.ErrNoNode) || errors.Is(err, zk.ErrBadVersion) {
 		return nil
 	}
-	return fmt.Errorf("destination %s: its lease lasts until the session expires: %w", l.destination, l.s.explain(err, at))
+	return fmt.Errorf("pipeline %s: its lease lasts until the session expires: %w", l.destination, l.s.explain(err, at))
 }
 
 // Acquire implements meta.Owners. It waits for another owner, for this process's turn where it shares destinations with
@@ -180,7 +180,7 @@ func (s *Store) Acquire(ctx context.Context, destination string) (meta.Lease, er
 				return nil, err
 			}
 		default:
-			return nil, fmt.Errorf("destination %s: %w", destination, err)
+			return nil, fmt.Errorf("pipeline %s: %w", destination, err)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (s *Store) TryAcquire(ctx context.Context, destination string) (meta.Lease,
 			return nil, err
 		}
 		if serr := s.sleep(ctx, s.opt.SessionTimeout.Value()/20); serr != nil {
-			return nil, fmt.Errorf("destination %s: %w (%w)", destination, err, serr)
+			return nil, fmt.Errorf("pipeline %s: %w (%w)", destination, err, serr)
 		}
 	}
 }

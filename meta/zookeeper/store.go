@@ -407,7 +407,7 @@ func (s records) Load(ctx context.Context, id meta.Identity) (*meta.Record, erro
 		return nil, fmt.Errorf("%s: %w", id, meta.ErrNotFound)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cursor of %s: %w", id, s.explain(err, at))
+		return nil, fmt.Errorf("saved position of %s: %w", id, s.explain(err, at))
 	}
 	data, err := unpack(n.data)
 	var got meta.Identity
@@ -419,7 +419,7 @@ func (s records) Load(ctx context.Context, id meta.Identity) (*meta.Record, erro
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w", at, id, meta.ErrDamaged, err).
+		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the saved position of %s, is %w: %w", at, id, meta.ErrDamaged, err).
 			WithFix("restore it from a backup")
 	}
 	return r, nil
@@ -435,10 +435,10 @@ func (s records) Save(ctx context.Context, id meta.Identity, r *meta.Record) err
 		data, err = pack(data)
 	}
 	if err != nil {
-		return fmt.Errorf("cursor of %s not saved: %w", id, err)
+		return fmt.Errorf("position of %s not saved: %w", id, err)
 	}
 	if err := s.put(ctx, id, at, data); err != nil {
-		return fmt.Errorf("cursor of %s not saved: %w", id, s.explain(err, at))
+		return fmt.Errorf("position of %s not saved: %w", id, s.explain(err, at))
 	}
 	if s.canal != nil {
 		s.canal.saved(id, r)
@@ -477,7 +477,7 @@ func (s records) Delete(ctx context.Context, id meta.Identity) error {
 	}
 	err = s.conditional(ctx, id, []any{&zk.DeleteRequest{Path: at, Version: -1}})
 	if err != nil && !errors.Is(err, zk.ErrNoNode) {
-		return fmt.Errorf("cursor of %s not deleted: %w", id, s.explain(err, at))
+		return fmt.Errorf("position of %s not deleted: %w", id, s.explain(err, at))
 	}
 	if s.canal != nil {
 		s.canal.saved(id, nil)
@@ -548,8 +548,8 @@ func pack(data []byte) ([]byte, error) {
 		return nil, err
 	}
 	if b.Len() > maxNode {
-		return nil, errcode.StateTooLarge.Errorf("the cursor tracks too many partitions: it takes %d bytes compressed, and a ZooKeeper node holds %d", b.Len(), maxNode).
-			WithFix("split the sink's tables over several sinks, or keep cursors in files (meta.file)")
+		return nil, errcode.StateTooLarge.Errorf("the saved position tracks too many partitions: it takes %d bytes compressed, and a ZooKeeper node holds %d", b.Len(), maxNode).
+			WithFix("split the sink's tables over several sinks, or keep saved positions in files (meta.file)")
 	}
 	return b.Bytes(), nil
 }

@@ -15,17 +15,17 @@ var (
 	ErrLostMessages    = errors.New("the broker lost confirmed messages, or the topic was recreated")
 	ErrUnknowable      = errors.New("cannot determine which messages are already stored")
 	ErrNotReplayed     = errors.New("the replay differs from the stored messages")
-	ErrNotDrained      = errors.New("the configuration changed while messages after the cursor are already stored")
+	ErrNotDrained      = errors.New("the configuration changed while messages after the saved position are already stored")
 	ErrOtherCluster    = errors.New("the brokers now belong to another cluster")
 	ErrFewPartitions   = errors.New("the topic has fewer partitions than before")
 	ErrHanging         = errors.New("a hanging transaction blocks read_committed consumers")
-	ErrNotAcknowledged = errors.New("messages after the saved cursor are already committed")
+	ErrNotAcknowledged = errors.New("messages after the saved position are already committed")
 	ErrFencedOut       = errors.New("another process has taken over the sink")
-	ErrCursorBehind    = errors.New("the cursor in Kafka is older than the last confirmed commit")
+	ErrCursorBehind    = errors.New("the saved position in Kafka is older than the last confirmed commit")
 )
 
 const (
-	restoreRemedy   = "use the binlogmq version that wrote the cursor, or restore it from a backup"
+	restoreRemedy   = "use the binlogmq version that wrote the saved position, or restore it from a backup"
 	drainRemedy     = "run the previous configuration and version until a graceful shutdown (SIGTERM), then apply the change"
 	duplicateRemedy = "stop one of the two processes, or give each its own deployment name and topics"
 	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true and reload"

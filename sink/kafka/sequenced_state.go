@@ -23,7 +23,7 @@ const (
 	flagsEnd
 )
 
-var errState = errors.New("the sink state in the cursor is corrupt")
+var errState = errors.New("the sink state in the saved position is corrupt")
 
 // sequencedState is the state that sequenced delivery saves with the cursor.
 type sequencedState struct {
@@ -134,7 +134,7 @@ func parseState(b []byte) (s sequencedState, err error) {
 }
 
 func unsupportedState(version, supported int) error {
-	return fmt.Errorf("the sink state in the cursor has version %d, but this binlogmq supports up to version %d", version, supported)
+	return fmt.Errorf("the sink state in the saved position has version %d, but this binlogmq supports up to version %d", version, supported)
 }
 
 func parsePartition(r *statecodec.Reader, version byte) partitionState {

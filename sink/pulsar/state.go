@@ -240,7 +240,7 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 		o.empty = true
 	default:
 		if from, err = parseState(state); err != nil {
-			return false, &DeliveryError{Code: errcode.PulsarStateCorrupt, Err: err, Fix: "restore the cursor from a backup"}
+			return false, &DeliveryError{Code: errcode.PulsarStateCorrupt, Err: err, Fix: "restore the saved position from a backup"}
 		}
 		o.expired = time.Since(time.UnixMilli(from.lastReceipt)) > s.opt.DeduplicationWindow.Value()
 	}

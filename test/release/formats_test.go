@@ -109,7 +109,7 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	})
 	for _, line := range []string{"status", "recover"} {
 		out, _ := w.run(current, line)
-		if !regexp.MustCompile("ERROR .*destination " + w.name).MatchString(out) {
+		if !regexp.MustCompile("ERROR .*pipeline " + w.name).MatchString(out) {
 			t.Errorf("the piped error of %s does not name its destination:\n%s", line, out)
 		}
 	}

@@ -82,7 +82,7 @@ func (d *definitionSet) remove(match func(tablename.Name) bool) {
 }
 
 func (d *definitionSet) tooLarge(what string) error {
-	remedy := "capture fewer tables, or split them over several destinations"
+	remedy := "capture fewer tables, or split them over several pipelines"
 	if d.canLogNames {
 		remedy += ", or set binlog_row_metadata=FULL on the source"
 	}

@@ -80,11 +80,11 @@ func (k *inspection) unacknowledged(ctx context.Context) string {
 	}
 	s, read, err := k.Servers.Connect(ctx)
 	if err != nil {
-		return "it is unknown which server the destination reads"
+		return "it is unknown which server the pipeline reads"
 	}
 	defer s.Close()
 	if !read.Is(k.sv) {
-		return "the destination reads " + s.Address + " instead of this primary"
+		return "the pipeline reads " + s.Address + " instead of this primary"
 	}
 	return ""
 }

@@ -40,10 +40,10 @@ func (k *inspection) connections(ctx context.Context) {
 		}
 		k.problem(severity, errcode.SourceConnectionLimit, k.raiseConnectionLimit(), "user %s may open %d connections, but the stream needs up to %d", k.User, limit, budget.Stream)
 	case limit < wanted:
-		k.warn(k.raiseConnectionLimit(), "user %s may open %d connections, but this destination uses up to %d; snapshots and repairs take turns, and tables without a key need %d",
+		k.warn(k.raiseConnectionLimit(), "user %s may open %d connections, but this pipeline uses up to %d; snapshots and repairs take turns, and tables without a key need %d",
 			k.User, limit, wanted, budget.Stream+budget.Scan)
 	default:
-		k.ok("user %s may open %d connections; this destination needs %d", k.User, limit, wanted)
+		k.ok("user %s may open %d connections; this pipeline needs %d", k.User, limit, wanted)
 	}
 	most, err := k.s.Query(ctx, "SELECT @@GLOBAL.max_connections")
 	if err != nil {
@@ -55,7 +55,7 @@ func (k *inspection) connections(ctx context.Context) {
 	}
 	size, others := int(most.Number(0, 0)), int(open.Number(0, 1))-1
 	if size-others < wanted {
-		k.warn(k.sv.SetVariable("max_connections", fmt.Sprint(size+wanted)), "%d of the server's %d connections are in use, and this destination needs up to %d", others, size, wanted)
+		k.warn(k.sv.SetVariable("max_connections", fmt.Sprint(size+wanted)), "%d of the server's %d connections are in use, and this pipeline needs up to %d", others, size, wanted)
 	}
 }
 

@@ -62,7 +62,7 @@ func (k *inspection) metadata() {
 	case metadata == "" && history:
 		k.ok("column names come from the schema history (this version has no binlog_row_metadata)")
 	case metadata == "":
-		k.problem(Error, errcode.SourceMetadataRequired, "remove schema: log from the destination, or upgrade the server", "schema: log requires binlog_row_metadata, which this version does not have")
+		k.problem(Error, errcode.SourceMetadataRequired, "remove schema: log from the pipeline, or upgrade the server", "schema: log requires binlog_row_metadata, which this version does not have")
 	case history:
 		k.advise("binlog_row_metadata is "+metadata+"; FULL would also follow unlogged DDL", remedy,
 			"binlog_row_metadata is %q: column names come from the schema history, which cannot follow unlogged DDL", metadata)
@@ -87,7 +87,7 @@ func (k *inspection) sizes() {
 	packet, err := strconv.ParseInt(k.sv.Vars["max_allowed_packet"], 10, 64)
 	if limit := int64(k.MaxEvent); err == nil && limit > 0 && packet > limit {
 		k.warn(fmt.Sprintf("raise source.max_event to %dMiB (double for updates; allow eight times that much memory), or lower max_allowed_packet", (packet+1<<20-1)>>20),
-			"max_allowed_packet is %d MiB: a row above %d MiB (source.max_event) stops the destination", packet>>20, limit>>20)
+			"max_allowed_packet is %d MiB: a row above %d MiB (source.max_event) stops the pipeline", packet>>20, limit>>20)
 	}
 }
 

@@ -93,7 +93,7 @@ func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpa
 func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Privileges, captured []tablename.Name, missingGrants []string) error {
 	severity, effect := Warning, "types that the binlog does not record (tinyint(1); on MariaDB UUID, INET and JSON) are published as their storage types"
 	if k.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
-		severity, effect = Error, "column names cannot be read, so a change to such a table stops the destination"
+		severity, effect = Error, "column names cannot be read, so a change to such a table stops the pipeline"
 	}
 	var visible []tablefilter.Range
 	var partial, grants []string

@@ -275,7 +275,7 @@ func (b *Binlog) CheckUnlogged(ctx context.Context, read event.GTIDSet) (lost ev
 // checkFile checks a position by file and offset.
 func (b *Binlog) checkFile(ctx context.Context, pos *event.Position) error {
 	if pos.File == "" {
-		return b.Diag.Fatal(errcode.SourceInvalidPosition, "the position is empty", "restore the cursor from a backup", nil)
+		return b.Diag.Fatal(errcode.SourceInvalidPosition, "the position is empty", "restore the saved position from a backup", nil)
 	}
 	if pos.ServerUUID != "" && !b.sv.WasNamed(pos.ServerUUID) {
 		if _, _, err := b.Translate(ctx, &event.Cursor{Position: *pos}); err != nil {
@@ -283,7 +283,7 @@ func (b *Binlog) checkFile(ctx context.Context, pos *event.Position) error {
 		}
 		// Its ordinals do not hold there, so the cursors must be moved first.
 		return &movedError{b.Diag.Gone(event.ErrNoPosition, fmt.Sprintf("the source is now server %s, which has the position %s:%d at another offset", b.sv.UUID, pos.File, pos.Offset),
-			"none is needed: `binlogmq run` translates its cursors", nil)}
+			"none is needed: `binlogmq run` translates its saved positions", nil)}
 	}
 	files, err := b.s.Binlogs(ctx)
 	if err != nil {

@@ -69,7 +69,7 @@ func (p *Patience) Judge(ctx context.Context, s *source.SQLSession, sv *source.S
 		p.list.Selector.choose(best.address, best.uuid)
 		problem += "; continuing on " + best.address
 		if p.secondary {
-			stop := p.list.Diag.Fatal(errcode.Of(err), problem, "none is needed: `binlogmq run` moves its cursors", nil)
+			stop := p.list.Diag.Fatal(errcode.Of(err), problem, "none is needed: `binlogmq run` moves its saved positions", nil)
 			return diagnose.WithClass(stop, event.ErrAnotherServer)
 		}
 		return errors.New(problem)

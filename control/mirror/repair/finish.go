@@ -95,7 +95,7 @@ func (j *job) remainingDrift() error {
 	var errs []error
 	for _, t := range tables[:min(len(tables), maxNamedTables)] {
 		d := state.NewDescriber(j.cfg.Path(), j.destination, j.sink.Name).Table(t)
-		errs = append(errs, errcode.EngineIncomplete.Errorf("destination %s, sink %s: table %s is not repaired: %s", j.destination.Name, j.sink.Name, d.Table, d.Reason).
+		errs = append(errs, errcode.EngineIncomplete.Errorf("pipeline %s, sink %s: table %s is not repaired: %s", j.destination.Name, j.sink.Name, d.Table, d.Reason).
 			WithFix(d.Fix))
 	}
 	return errors.Join(errs...)

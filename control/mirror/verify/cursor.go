@@ -44,7 +44,7 @@ func (s *sinkCursor) loadCursor(ctx context.Context) (*event.Cursor, error) {
 	defer cancel()
 	r, err := s.store.Load(ctx, state.SinkID(s.destination.Name, s.sink.Name))
 	if errors.Is(err, meta.ErrNotFound) || err == nil && len(r.Cursor.State) == 0 {
-		return nil, errcode.VerifySinkBehind.Errorf("the sink has no cursor in %s", factory.StateLocation(s.cfg)).
+		return nil, errcode.VerifySinkBehind.Errorf("the sink has no saved position in %s", factory.StateLocation(s.cfg)).
 			WithFix("start binlogmq first, and run verify with access to its state")
 	}
 	if err != nil {
@@ -165,7 +165,7 @@ func (s *sinkCursor) explainUnreadable(ctx context.Context, check func(context.C
 	if known, err := check(ctx, at); known && err == nil && !at.GTIDs.IsEmpty() {
 		return nil
 	}
-	return errcode.SourceBinlogPurged.Errorf("the sink's cursor is at %s, which the source has purged", state.PositionText(at)).
+	return errcode.SourceBinlogPurged.Errorf("the sink's saved position is at %s, which the source has purged", state.PositionText(at)).
 		WithFixf("choose a new position, then verify again; to see the choices, run: %s", executor.Command(s.cfg.Path(), s.destination.Name, s.sink.Name, ""))
 }
 

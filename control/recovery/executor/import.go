@@ -85,7 +85,7 @@ func (x *Executor) importHistory(ctx context.Context, data []byte) error {
 		return err
 	}
 	if _, err := x.History.Adopt(data); err != nil {
-		return fmt.Errorf("schema history of destination %s: %w", x.Config.Name, err)
+		return fmt.Errorf("schema history of pipeline %s: %w", x.Config.Name, err)
 	}
 	return x.History.Save(ctx, event.Position{})
 }

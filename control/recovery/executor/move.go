@@ -28,7 +28,7 @@ func (x *Executor) Locate(ctx context.Context, at string) (position event.Positi
 	position, reachable, err := source.CheckStart(ctx)
 	switch {
 	case !reachable:
-		return position, errcode.Errorf("cannot connect to the source of destination %s", x.Config.Name).WithFix("run binlogmq check")
+		return position, errcode.Errorf("cannot connect to the source of pipeline %s", x.Config.Name).WithFix("run binlogmq check")
 	case err != nil:
 		return position, fmt.Errorf("%w: %w", admin.ErrOrder, err)
 	}
@@ -72,7 +72,7 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 	case s.Err != nil && !request.Move:
 		return result, nil, s.Err
 	case !s.HasPosition() && !request.Move:
-		return result, nil, errcode.CLINotFound.Errorf("%w: %s has no cursor", admin.ErrConflict, id).WithFix("run the sink once")
+		return result, nil, errcode.CLINotFound.Errorf("%w: %s has no saved position", admin.ErrConflict, id).WithFix("run the sink once")
 	}
 	start, err := x.Locate(ctx, request.At)
 	if errors.Is(err, admin.ErrOrder) {
@@ -86,7 +86,7 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 		result.Warning = recovery.RepeatsEvents.Warning(x.current().Config, sink)
 		return result, Always(recovery.Write{Action: recovery.Rewinding, BeginRewind: &recovery.Located{ID: id, At: start}}), nil
 	case !request.Move:
-		return invalid(errcode.Errorf("%s is not before the cursor, %s", result.From, result.Until).
+		return invalid(errcode.Errorf("%s is not before the saved position, %s", result.From, result.Until).
 			WithFixf("choose an earlier position, or move forward with: binlogmq cursor set --sink %s", sink))
 	}
 	result.Moved = MoveEffect(cursor, start)

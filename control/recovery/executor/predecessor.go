@@ -114,7 +114,7 @@ func (x *Executor) sameTarget(ctx context.Context, sink *config.Sink, s *state.S
 func requireEmptyFiles(settings *recovery.Settings) error {
 	for i := range settings.Sinks {
 		if s := &settings.Sinks[i]; s.File != nil && hasLines(s) {
-			return errcode.SinkStateLost.Errorf("the file %s of sink %s is not empty, but no cursor is saved in %s; starting here could skip changes",
+			return errcode.SinkStateLost.Errorf("the file %s of sink %s is not empty, but no position is saved in %s; starting here could skip changes",
 				state.OutputPath(s), s.Name, factory.StateLocation(settings.Global)).
 				WithFix("restore the state, or correct meta if it has moved; for a new pipeline, move the file away")
 		}

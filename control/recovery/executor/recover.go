@@ -154,7 +154,7 @@ func (x *Executor) planChoice(ctx context.Context, editor recovery.Editor, surve
 		return none, errcode.ControlChoiceInvalid.Errorf("%w: %q no longer applies", admin.ErrConflict, request.Choice).
 			WithFix("review the choices again with: binlogmq recover")
 	case (choice.Moves || choice.Skips) && (state.IsEmpty(*survey.Facts.End) || state.IsEmpty(*survey.Facts.Earliest)):
-		return none, errcode.SourceUnreachable.Errorf("%q needs the source of destination %s, which does not answer", request.Choice, x.Config.Name).
+		return none, errcode.SourceUnreachable.Errorf("%q needs the source of pipeline %s, which does not answer", request.Choice, x.Config.Name).
 			WithFix("run binlogmq check")
 	case choice.Name == recovery.Continue:
 		if err := x.acceptLocalChanges(ctx, slices.Concat(choice.Write.Cursors, choice.Write.Rewinds)); err != nil {

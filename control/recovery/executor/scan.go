@@ -248,7 +248,7 @@ func (x *Executor) find(ctx context.Context, k factory.SourceState, from event.P
 		return nil
 	})
 	if s.Start = at.Position; errors.Is(s.err, errEndReached) {
-		return s, errcode.CLINotFound.Errorf("transaction %s is not in the binlog after the oldest cursor of destination %s", t, x.Config.Name).
+		return s, errcode.CLINotFound.Errorf("transaction %s is not in the binlog after the oldest saved position of pipeline %s", t, x.Config.Name).
 			WithFix("check the GTID or position")
 	}
 	return s, ctx.Err() // a read error is expected: it is the reason for the skip

@@ -291,13 +291,13 @@ func (c *checker) memory(root string) {
 	bound := c.cfg.MemoryBound()
 	c.infof("bounded at %s", bound)
 	if len(c.cfg.Destinations) > 1 || c.cfg.Buffers > 0 {
-		c.infof("rings and windows share %d MiB (buffers)", c.cfg.BufferBudget()>>20)
+		c.infof("all pipelines and sinks share %d MiB (buffers)", c.cfg.BufferBudget()>>20)
 	}
 	for i := range c.cfg.Destinations {
 		d := &c.cfg.Destinations[i]
-		c.infof("destination %s accepts binlog events of up to %d MiB and reserves %d times as much", d.Name, d.Source.MaxEvent>>20, d.RowFactor())
+		c.infof("pipeline %s accepts binlog events of up to %d MiB and reserves %d times as much", d.Name, d.Source.MaxEvent>>20, d.RowFactor())
 		if int64(d.Source.MaxEvent) < binlog.LargeEvent {
-			c.warn(fmt.Sprintf("a row or compressed transaction larger than %d MiB stops destination %s", d.Source.MaxEvent>>20, d.Name),
+			c.warn(fmt.Sprintf("a row or compressed transaction larger than %d MiB stops pipeline %s", d.Source.MaxEvent>>20, d.Name),
 				"raise source.max_event, or memory if it is set")
 		}
 	}

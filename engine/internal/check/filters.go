@@ -56,7 +56,7 @@ func (c *sinkCheck) commitMark() {
 			"if consumers wait for commit, "+fix+"; otherwise ignore this, or set maxwell.output_commit_info: false")
 	}
 	if c.narrowsTables() {
-		warn("the sink's tables", "select the tables in the destination's tables instead, if necessary in a destination of its own")
+		warn("the sink's tables", "select the tables in the pipeline's tables instead, if necessary in a pipeline of its own")
 	}
 	if slices.ContainsFunc(s.Filters, func(f config.FilterRule) bool { return f.Where != "" || !slices.Equal(f.Skip, []string{"snapshot"}) }) {
 		warn("filters", "remove the filters and drop the rows in the consumer")

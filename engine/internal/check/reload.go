@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/finding"
 	"github.com/binlogmq/binlogmq/server"
 )
 
@@ -61,7 +62,7 @@ func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bo
 }
 
 func findingText(f Finding) string {
-	text := f.Section + ": " + f.Summary()
+	text := finding.Heading(f.Section) + ": " + f.Summary()
 	if !strings.Contains(text, f.Location) {
 		text += " [" + f.Location + "]"
 	}

@@ -47,7 +47,7 @@ func (c *checker) openState(ctx context.Context) {
 		return
 	}
 	c.store = store
-	c.infof("reachable, saved cursors: %d", len(ids))
+	c.infof("reachable, saved positions: %d", len(ids))
 	c.stateEncryption(ctx)
 }
 
@@ -67,7 +67,7 @@ func (c *checker) stateEncryption(ctx context.Context) {
 func (c *destinationCheck) start(ctx context.Context) {
 	d := c.Config
 	if at, fixed, _ := c.executor(c.Destination, c.source, nil).SavedStart(ctx); fixed {
-		c.infof("no cursor is saved; the first client begins at %s", state.PositionText(at))
+		c.infof("no position is saved; the first client begins at %s", state.PositionText(at))
 		return
 	}
 	at, reachable, err := c.source.CheckStart(ctx)
@@ -75,7 +75,7 @@ func (c *destinationCheck) start(ctx context.Context) {
 	switch {
 	case !reachable:
 	case err == nil, recovery.SkipsErrant(d, err):
-		c.infof("no cursor is saved; start: %s begins at %s", d.Start, state.PositionText(at))
+		c.infof("no position is saved; start: %s begins at %s", d.Start, state.PositionText(at))
 	case recovery.AnswersLoss(d, err):
 		f := finding.FromError(SeverityWarning, "", errcode.Flatten(err))
 		f.Fix += "\nor let the next run apply on_lost_position: " + d.OnLostPosition
@@ -133,7 +133,7 @@ func (c *checker) subscription(ctx context.Context, x *executor.Executor, s *sta
 			errcode.Command("resume", c.cfg.Path(), "--destination", d.Config.Name, "--sink", s.Name()))
 	}
 	if unused := s.Role == state.Removed || s.Role == state.Client && !settings.Clients; unused && s.Err != nil {
-		c.warn("an unused cursor cannot be read: "+errcode.Text(s.Err),
+		c.warn("an unused saved position cannot be read: "+errcode.Text(s.Err),
 			errcode.Command("cursor forget", c.cfg.Path(), "--destination", d.Config.Name, "--of", s.Name()))
 	} else if !unused && s.HasPosition() && survey.Reachable {
 		err := cmp.Or(survey.Facts.Positions[s.ID.Client], survey.Unsure[s.ID.Client])

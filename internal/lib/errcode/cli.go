@@ -21,14 +21,14 @@ var (
 		"`binlogmq init` would overwrite a file.",
 		"Choose another path with `--config`, or pass `--force`. A token file is never overwritten: delete it, or make it private.")
 	CLINotFound = define("CLI_NOT_FOUND", OnlyDelays,
-		"The cursor, table, snapshot or transaction that a command names does not exist.",
+		"The saved position, table, snapshot or transaction that a command names does not exist.",
 		"List what is saved with `binlogmq cursor show`, `schema show` or `snapshot status`.")
 	CLIAdminUnreachable = define("CLI_ADMIN_UNREACHABLE", OnlyDelays,
 		"The command needs the running process, but cannot reach its admin server.",
 		"With file state, run the command as the process's user. Otherwise set `admin.listen` and a token, or pass the owner's address with `--admin`. Snapshot commands also work while binlogmq is stopped.")
 	CLIAdminRejected = define("CLI_ADMIN_REJECTED", OnlyDelays,
 		"The running process rejected a request.",
-		"Correct the request. In a cluster, pass the address of the destination's owner with `--admin`.")
+		"Correct the request. In a cluster, pass the address of the pipeline's owner with `--admin`.")
 	CLIUncleanShutdown = define("CLI_UNCLEAN_SHUTDOWN", OnlyDelays,
 		"The change is unsafe because the last run did not shut down gracefully.",
 		"Run binlogmq with the same configuration until it catches up or reports the error, stop it with SIGTERM, and rerun the command.")
@@ -36,11 +36,11 @@ var (
 		"A snapshot in progress prevents a consistent export or import.",
 		"Wait until `binlogmq snapshot status` shows no pending chunks. For an export, stopping binlogmq is enough.")
 	CLIImportInvalid = defineStandard("CLI_IMPORT_INVALID", OnlyDelays,
-		"The cursors to import are unreadable or were modified.",
+		"The positions to import are unreadable or were modified.",
 		"Use the unchanged output of `binlogmq cursor export`. For Canal, use the `meta.dat` or ZooKeeper of a stopped server.")
 	CLIImportConflict = define("CLI_IMPORT_CONFLICT", OnlyDelays,
-		"A Canal cursor cannot be numbered consistently with the saved cursors.",
-		"Run binlogmq until its cursors are saved again, or move them to the position in the message. Then rerun the import.")
+		"A Canal position cannot be numbered consistently with the saved positions.",
+		"Run binlogmq until its positions are saved again, or move them to the position in the message. Then rerun the import.")
 	StateWrongDirectory = define("STATE_WRONG_DIRECTORY", KindContent,
 		"The relative state directory is missing or has no state, but it exists next to the configuration file. A relative path starts at the working directory.",
 		"Run the command from the configuration file's directory, or set `meta.file.directory` to an absolute path.")

@@ -15,7 +15,7 @@ var (
 		"A value is missing, ambiguous, out of range or in conflict with another value.",
 		"Correct the reported key; see [Configuration](configuration.md).")
 	ConfigTablesRequired = define("CONFIG_TABLES_REQUIRED", KindExternal|NeedsEdit|OnlyDelays|ConcernsNode|Temporary,
-		"A destination includes all databases, or all tables of its URL's database, [by omission](configuration.md#table-patterns). Its account lacks SELECT on all of that, or may not list its grants.",
+		"A pipeline includes all databases, or all tables of its URL's database, [by omission](configuration.md#table-patterns). Its account lacks SELECT on all of that, or may not list its grants.",
 		"List what to publish, as in `tables: [shop.orders]`. To publish all, start the list with `\"shop.*\"` or `\"*.*\"`.")
 	ConfigVariableUnset = define("CONFIG_VARIABLE_UNSET", OnlyDelays|ConcernsNode,
 		"The file refers to an environment variable that is not set.",

@@ -21,7 +21,7 @@ var (
 		"The change is not possible while a sink is rewinding.",
 		"Let the rewind finish with the previous settings, or end it with `binlogmq sink rewind --cancel`.")
 	ControlRewindInvalid = define("CONTROL_REWIND_INVALID", OnlyDelays,
-		"The position of a rewind is not before the sink's cursor, or there is nothing to rewind or cancel.",
+		"The position of a rewind is not before the sink's saved position, or there is nothing to rewind or cancel.",
 		"Choose a position before the one in `binlogmq cursor show`.")
 	ControlChoiceInvalid = define("CONTROL_CHOICE_INVALID", OnlyDelays,
 		"The choice is unknown or does not apply to what has stopped, or the failure has changed since it was listed.",

@@ -3,7 +3,7 @@ package errcode
 // Codes of the engine.
 var (
 	EngineFailed = define("ENGINE_FAILED", KindExternal|OnlyDelays|ConcernsNode,
-		"A destination could not start or continue, for a reason without a code of its own.",
+		"A pipeline could not start or continue, for a reason without a code of its own.",
 		"Fix the cause that the message names, run `binlogmq check`, then `binlogmq recover --choice retry`.")
 	EngineIncomplete = define("ENGINE_INCOMPLETE", OnlyDelays,
 		"`run --once` [did not finish](commands.md#run---once).",
@@ -20,13 +20,13 @@ var (
 	EngineDefaultChanged = define("ENGINE_DEFAULT_CHANGED", NeedsEdit|OnlyDelays,
 		"The file omits `unique_keys`, `key_offsets`, `tombstones`, `avro.types` or `system_versioned`, and an upgrade or an edit has changed its default. "+
 			"That would change a published table's keys, values or deletes.",
-		"Add one of the two lines in the message, and run `binlogmq reload`. The first keeps the messages as they are. The second starts a new epoch, and new keys do not replace the earlier ones in a compacted topic.")
+		"Add one of the two lines in the message, and run `binlogmq reload`. The first keeps the messages as they are. The second changes them, and new keys do not replace the earlier ones in a compacted topic.")
 	EngineFailoverAmbiguous = defineStandard("ENGINE_FAILOVER_AMBIGUOUS", KindEpoch,
-		"The source server changed, and binlogmq cannot determine which changes after the cursor are already published.",
-		"Run against the previous server until a graceful shutdown. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
+		"The source server changed, and binlogmq cannot determine which changes after the saved position are already published.",
+		"Run against the previous server until a graceful shutdown. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
 	EngineReplayImpossible = define("ENGINE_REPLAY_IMPOSSIBLE", KindEpoch,
 		"The output settings changed after an unclean shutdown, and the unacknowledged messages cannot be reproduced.",
-		"Run the previous version and configuration until a graceful shutdown. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
+		"Run the previous version and configuration until a graceful shutdown. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
 	EngineReplayIncomplete = defineStandard("ENGINE_REPLAY_INCOMPLETE", KindEpoch,
 		"The replay with the previous output settings ended before the broker confirmed everything.",
 		"Check the broker. Then run `binlogmq recover --choice retry`. The replay resumes.")

@@ -67,16 +67,16 @@ var (
 		"Grant the consume permission and allow one more Exclusive subscription. After a timeout, look for an unreadable ledger or another producer's open transaction. If the data is lost, [reset the sink](delivery.md#starting-a-new-epoch).")
 	PulsarDeliveryUnknown = define("PULSAR_DELIVERY_UNKNOWN", KindEpoch,
 		"Messages may have been in flight, and the broker has since dropped both the topic's messages and its deduplication state.",
-		"Continue with `binlogmq recover`, which may duplicate messages after the cursor. To prevent this, set a retention longer than your longest outage.")
+		"Continue with `binlogmq recover`, which may duplicate messages after the saved position. To prevent this, set a retention longer than your longest outage.")
 	PulsarSequenceConflict = define("PULSAR_SEQUENCE_CONFLICT", KindConflict,
-		"The broker has seen higher sequences under this producer name and would drop new messages. The state is outdated, or two installations share deployment, destination and sink names.",
+		"The broker has seen higher sequences under this producer name and would drop new messages. The state is outdated, or two installations share deployment, pipeline and sink names.",
 		"Restore the most recent state, and run `binlogmq recover --choice retry`. Or restart with another `deployment`.")
 	PulsarSequenceGap = define("PULSAR_SEQUENCE_GAP", NeedsEdit,
 		"The broker rejected a message but stored later ones, so it now drops that message as a duplicate.",
 		"Raise the topic's `maxMessageSize`, then publish to another topic or under another `deployment`.")
 	PulsarStateCorrupt = define("PULSAR_STATE_CORRUPT", KindEpoch,
-		"The sink state in the cursor is corrupt, or a newer version wrote it.",
-		"Restore the cursor from a backup. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
+		"The sink state in the saved position is corrupt, or a newer version wrote it.",
+		"Restore the saved position from a backup. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
 	PulsarCheckpointFailed = defineStandard("PULSAR_CHECKPOINT_FAILED", OnlyDelays,
 		"The sink cannot save its state, which it must do before it publishes to an idle partition. It retries.",
 		"Check the state store.")

@@ -31,5 +31,5 @@ var (
 		"Guard the operation with `? :` and reload. Or drop the transaction with `binlogmq recover --choice skip`.")
 	SinkReplayConflict = define("SINK_REPLAY_CONFLICT", KindEpoch,
 		"The rules changed after a crash, and the replay cannot both obey them and reproduce the earlier messages.",
-		"Correct the cause in the message, or run the previous configuration until a graceful shutdown if its rules are acceptable. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
+		"Correct the cause in the message, or run the previous configuration until a graceful shutdown if its rules are acceptable. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
 )

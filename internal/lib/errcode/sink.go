@@ -9,26 +9,26 @@ var (
 		"A sink with unacknowledged changes has made no progress for a minute, without a known cause.",
 		"Follow the [runbook](../guide/runbook.md#stuck-reader-or-sink).")
 	SinkStateLost = define("SINK_STATE_LOST", KindNoCursor,
-		"The broker has this sink's identity marker, or its file is not empty, but the state store has no cursor for it.",
+		"The broker has this sink's identity marker, or its file is not empty, but the state store has no saved position for it.",
 		"[Restore the state, or recover](../guide/runbook.md#lost-state). A separate pipeline needs another `deployment` or sink name, and its own topics or file.")
 	SinkNameTaken = define("SINK_NAME_TAKEN", KindNoCursor|NeedsEdit,
-		"A new sink has the same deployment, destination and sink name as [another pipeline](delivery.md#pipelines-with-the-same-names) at its broker. Usually both files leave the names to their defaults.",
+		"A new sink has the same deployment, pipeline and sink name as [another pipeline](delivery.md#pipelines-with-the-same-names) at its broker. Usually both files leave the names to their defaults.",
 		"Add the `name` in the message, or give one pipeline another `deployment`.")
 	SinkTopicInUse = define("SINK_TOPIC_IN_USE", KindExternal|NeedsEdit|OnlyDelays,
 		"A new sink would publish its snapshot to a topic that has [another tool's messages](delivery.md#used-topics). If that tool still runs, consumers would get each change twice.",
 		"Rehearse the switch, stop the other tool, and [start at its position](../guide/migrating.md). Or choose other topics. To take the snapshot anyway, add `allow_used_topics: true` to the sink.")
 	SinkIdentityConflict = define("SINK_IDENTITY_CONFLICT", KindConflict,
-		"Another process with separate state uses the same deployment, destination and sink name.",
-		"Stop the other process, or let both share their state in MySQL or ZooKeeper. Then [start a new epoch](delivery.md#starting-a-new-epoch).")
+		"Another process with separate state uses the same deployment, pipeline and sink name.",
+		"Stop the other process, or let both share their state in MySQL or ZooKeeper. Then [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
 	SinkStateUnreadable = defineStandard("SINK_STATE_UNREADABLE", KindEpoch,
 		"The sink's saved state is corrupt, or a newer version wrote it.",
 		"Run the version that wrote it, or restore the state from a backup.")
 	SinkReplayRequired = define("SINK_REPLAY_REQUIRED", KindEpoch,
-		"The output settings, the `deployment` or the source server changed while messages after the cursor may already be published, and they cannot be replayed with the previous settings.",
-		"Run the previous configuration and version until the sink shuts down gracefully. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
+		"The output settings, the `deployment` or the source server changed while messages after the saved position may already be published, and they cannot be replayed with the previous settings.",
+		"Run the previous configuration and version until the sink shuts down gracefully. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
 	SinkPartitionsReduced = define("SINK_PARTITIONS_REDUCED", KindEpoch,
 		"A topic has fewer partitions than before, so it was deleted and created again.",
-		"[Start a new epoch](delivery.md#starting-a-new-epoch). A snapshot refills the topic.")
+		"[Reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`. A snapshot restores the topic.")
 	SinkReconcileImpossible = define("SINK_RECONCILE_IMPOSSIBLE", KindEpoch,
 		"Reconciliation needs GTIDs or the commit times of MySQL 8.0, readable topics, and headers that identify the change of every message.",
 		"Run `binlogmq recover --choice reset`, which may publish duplicates.")
@@ -63,7 +63,7 @@ var (
 // Errors of the embedded server.
 var (
 	StateCursorDiverged = defineStandard("STATE_CURSOR_DIVERGED", KindOtherBinlog,
-		"A cursor does not match the source's binlog. The source lost transactions, was restored, or is a different server.",
+		"A saved position does not match the source's binlog. The source lost transactions, was restored, or is a different server.",
 		"Read from the server that has the published transactions. Otherwise run `binlogmq recover --choice snapshot`.")
 	EngineStreamInvalid = defineStandard("ENGINE_STREAM_INVALID", KindContent,
 		"The change stream violates an internal ordering rule. Nothing after it was published.",

@@ -33,13 +33,13 @@ var (
 		"`schema: log` is set, but the binlog has no column names.",
 		"Set `binlog_row_metadata=FULL`, or remove `schema: log`.")
 	SourceBinlogFiltered = define("SOURCE_BINLOG_FILTERED", KindContent,
-		"`binlog-do-db` or `binlog-ignore-db` keeps a captured database out of the binlog. The destination runs but is unhealthy.",
+		"`binlog-do-db` or `binlog-ignore-db` keeps a captured database out of the binlog. The pipeline runs but is unhealthy.",
 		"Change the option, restart the server and take a snapshot, or exclude the database in `tables`.")
 	SourceReplicaNotLogging = define("SOURCE_REPLICA_NOT_LOGGING", KindContent,
-		"The source is a replica that does not log replicated changes. The destination runs but is unhealthy.",
+		"The source is a replica that does not log replicated changes. The pipeline runs but is unhealthy.",
 		"Set `log_replica_updates=ON` (older servers and MariaDB: `log_slave_updates`) and restart the server, or read from its primary. Then take a snapshot.")
 	SourceServerIDConflict = define("SOURCE_SERVER_ID_CONFLICT", KindConflict,
-		"The source or another replica uses the same server ID. If it is a replica, the destination is unhealthy, and resumes when that replica has gone.",
+		"The source or another replica uses the same server ID. If it is a replica, the pipeline is unhealthy, and resumes when that replica has gone.",
 		"If a process runs from a copy of the state, stop one of the two. If a dead one has left its connection, run the `KILL` in the message. Only an unrelated replica needs [another ID](source.md#replica-id).")
 	SourceDumpFailed = define("SOURCE_DUMP_FAILED", OnlyDelays|ConcernsNode,
 		"The source cannot send its binlog.",
@@ -51,10 +51,10 @@ var (
 		"A binlog event exceeds `source.max_event`.",
 		"Raise the limit, allow eight times that much memory, and run `binlogmq reload`.")
 	SourceReplicationStopped = define("SOURCE_REPLICATION_STOPPED", KindExternal|OnlyDelays|ConcernsNode,
-		"The source is a replica that does not replicate, a Galera node outside its cluster, or a group member that is not ONLINE with a quorum. The destination runs but is unhealthy, until changes arrive again.",
+		"The source is a replica that does not replicate, a Galera node outside its cluster, or a group member that is not ONLINE with a quorum. The pipeline runs but is unhealthy, until changes arrive again.",
 		"Restart replication, let the server rejoin, or list the other servers in `source.address`. If the replica was promoted, make it writable and remove its replication settings.")
 	SourceReplicationFiltered = define("SOURCE_REPLICATION_FILTERED", KindExternal|OnlyDelays|ConcernsNode,
-		"The source is a replica whose `replicate-*` filters exclude captured tables. The destination runs but is unhealthy.",
+		"The source is a replica whose `replicate-*` filters exclude captured tables. The pipeline runs but is unhealthy.",
 		"If the tables are written on the replica itself, list them in `source.local_tables`. Otherwise remove the filter, restore the tables on the replica and take a snapshot. Or exclude them in `tables`, or read from the primary.")
 	SourceAwaitingPrimary = define("SOURCE_AWAITING_PRIMARY", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The semi-synchronous primary is lost, so binlogmq [waits for a writable server](source.md#after-a-semi-synchronous-primary).",
@@ -66,7 +66,7 @@ var (
 		"`source.wait_for_commit` is `always`, but the source [cannot show](source.md#waiting-for-commits) which transactions have committed.",
 		"Enable GTIDs, or set `binlog_order_commits=ON` on MySQL 5.7 or later. Otherwise set `wait_for_commit: auto`.")
 	SourceDiverged = defineStandard("SOURCE_DIVERGED", KindOtherBinlog,
-		"Another listed server gets transactions that do not reach the one that is read, and lacks some that were published. The destination runs but is unhealthy.",
+		"Another listed server gets transactions that do not reach the one that is read, and lacks some that were published. The pipeline runs but is unhealthy.",
 		"Repair replication, or remove the wrong server from `source.address`. To continue on the other server, run `binlogmq recover --choice snapshot`.")
 	SourceUnloggedTransactions = define("SOURCE_UNLOGGED_TRANSACTIONS", KindPurge,
 		"`gtid_purged` has gained transactions that were never in the binlog, usually from a loaded dump. Rows and table definitions may have changed.",
@@ -106,7 +106,7 @@ var (
 		"A condition sent to the admin API uses SQL that is [not permitted](snapshots.md#conditions).",
 		"Simplify it, or put it in `snapshot.where` in the config file. [`admin.allow_sql_conditions`](configuration.md#top-level) lifts the restriction, at a risk.")
 	SnapshotQueueFull = define("SNAPSHOT_QUEUE_FULL", OnlyDelays,
-		"The destination already has 16 queued snapshots.",
+		"The pipeline already has 16 queued snapshots.",
 		"Wait for them to finish, or cancel one by the ID that `binlogmq snapshot status` shows.")
 	SnapshotNoTables = define("SNAPSHOT_NO_TABLES", OnlyDelays,
 		"An automatic snapshot matches no visible table. It is retried every minute. A first start on an empty database is no error.",

@@ -3,6 +3,8 @@
 package finding
 
 import (
+	"strings"
+
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablename"
 )
@@ -51,4 +53,13 @@ type TableRoute struct {
 // TableName returns the name of the table.
 func (r TableRoute) TableName() tablename.Name {
 	return tablename.Name{Schema: r.Schema, Table: r.Name}
+}
+
+// Heading returns a finding's Section for people. Programs and the nodes of a cluster compare
+// the Section itself, which names a pipeline by its key.
+func Heading(section string) string {
+	if rest, ok := strings.CutPrefix(section, "destination "); ok {
+		return "pipeline " + rest
+	}
+	return section
 }

@@ -71,5 +71,5 @@ const CopyWarning = "sink leaves out a table that is named like a migration tool
 
 // CopyFix goes with [CopyWarning].
 func CopyFix(name tablename.Name) string {
-	return fmt.Sprintf("if it is an ordinary table, add %q to the destination's tables, after the patterns for the others", Literal(name))
+	return fmt.Sprintf("if it is an ordinary table, add %q to the pipeline's tables, after the patterns for the others", Literal(name))
 }

@@ -127,7 +127,7 @@ func (s *Store) load(ctx context.Context, at *location) ([]byte, error) {
 	if !at.isCursor {
 		return nil, errcode.StateCorrupt.Errorf("document %s of %s is %w: %v", at.name, at.destination, meta.ErrDamaged, err)
 	}
-	return nil, errcode.StateCorrupt.Errorf("the cursor of %s is %w: %v", at.identity(), meta.ErrDamaged, err).WithFix("restore the whole state from a backup")
+	return nil, errcode.StateCorrupt.Errorf("the saved position of %s is %w: %v", at.identity(), meta.ErrDamaged, err).WithFix("restore the whole state from a backup")
 }
 
 // reportProgress restarts the caller's limits on silence if a load has its answer. Single records

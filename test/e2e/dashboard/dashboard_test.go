@@ -101,7 +101,7 @@ func readPage(b *browser) {
 func pressButtons(b *browser, p *process.Child) {
 	b.click("[data-action=snapshot]")
 	b.submit("#snapshot", "uncaptured.table")
-	b.see("#snapshot-error", "is not in the destination's tables")
+	b.see("#snapshot-error", "is not in the pipeline's tables")
 	b.screenshot("dialog")
 	b.submit("#snapshot", "")
 	b.see(".snapshot", "0 of 1 table ")

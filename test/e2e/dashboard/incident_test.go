@@ -85,7 +85,7 @@ func showBlockedSinks(t *testing.T, b *browser) {
 	e := newFakeEngine()
 	for i := range e.destination.Sinks {
 		s := &e.destination.Sinks[i]
-		s.State, s.Error = "retrying", "[SINK_FAILED] destination shop, sink "+s.Name+": refused; fix: "+grant+", then run `binlogmq check`"
+		s.State, s.Error = "retrying", "[SINK_FAILED] pipeline shop, sink "+s.Name+": refused; fix: "+grant+", then run `binlogmq check`"
 	}
 	e.show(t, b, admin.Access{})
 	b.see(".incident header", "blockedshop/search, shop/archive")

@@ -281,7 +281,7 @@ func showDrift(t *testing.T, b *browser) {
 	for _, text := range []string{
 		"may differ from " + longTable, markup + "; an automatic repair is queued", "deletes waiting for approval: 120", "recover --choice delete",
 		"shop.orders: equal, compared 1", "rows republished: 3, keys deleted: 1", "shop.log: never proven equal; the table has no key",
-		"shop.items: last equal 1", "No changes published since the destination last started.",
+		"shop.items: last equal 1", "No changes published since the pipeline last started.",
 	} {
 		b.see("#overview", text)
 	}

@@ -80,7 +80,7 @@ func TestCursorCommands(t *testing.T) {
 		t.Error("the cursor moved although it was not to")
 	}
 	r = cursor(2, "", "set", "--at", "latest", "--destination", "nosuch")
-	holds(t, "unknown destination", r.errs, "nosuch", "shop")
+	holds(t, "unknown pipeline", r.errs, "nosuch", "shop")
 	cursor(2, "", "set")
 	cursor(2, "", "set", "--at", "snapshot", "--yes")
 	cursor(1, "", "set", "--at", "nosuch.000001:4", "--yes")

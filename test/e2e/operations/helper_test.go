@@ -99,7 +99,7 @@ func command(t *testing.T, atMost time.Duration, stdin string, args ...string) r
 }
 
 var (
-	duplicateText = regexp.MustCompile(`destination (\S+?)[:,] .*destination (\S+?)[:,] `)
+	duplicateText = regexp.MustCompile(`pipeline (\S+?)[:,] .*pipeline (\S+?)[:,] `)
 )
 
 // neat checks that every log message follows the conventions.

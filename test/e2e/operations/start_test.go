@@ -82,14 +82,14 @@ func TestCannotBegin(t *testing.T) {
 		s.more = ""
 		text := strings.Replace(s.text(), "password:", "tls: { ca: /no/such/ca.pem }, password:", 1)
 		r := command(t, patience, "", "run", "-c", writeFile(t, text))
-		s.refusal(t, r.code, r.errs, "destination shop", "CONFIG_TLS_FILE", "source.tls.ca", "/no/such/ca.pem")
+		s.refusal(t, r.code, r.errs, "pipeline shop", "CONFIG_TLS_FILE", "source.tls.ca", "/no/such/ca.pem")
 	})
 	t.Run("CA file without certificate", func(t *testing.T) {
 		s := *s
 		ca := writeFile(t, "no certificate")
 		text := strings.Replace(s.text(), "password:", fmt.Sprintf("tls: { ca: %q }, password:", ca), 1)
 		r := command(t, patience, "", "run", "-c", writeFile(t, text))
-		s.refusal(t, r.code, r.errs, "destination shop", "CONFIG_TLS_FILE", "source.tls.ca", ca, "PEM")
+		s.refusal(t, r.code, r.errs, "pipeline shop", "CONFIG_TLS_FILE", "source.tls.ca", ca, "PEM")
 	})
 	t.Run("meta directory is a file", func(t *testing.T) {
 		s := *s

@@ -107,7 +107,7 @@ func TestSkipAndMoveI5(t *testing.T) {
 			}
 			r = run(config, 1, "import", "--from", file)
 			holds(t, "import over a cursor", r.out, "does not change")
-			holds(t, "check", command(t, patience, "", "check", "-c", writeFile(t, config)).out, "\nstate store ZooKeeper", "saved cursors: 1", "/binlogmq-test/")
+			holds(t, "check", command(t, patience, "", "check", "-c", writeFile(t, config)).out, "\nstate store ZooKeeper", "saved positions: 1", "/binlogmq-test/")
 		}
 		gtid = unreadable(config)
 		before := len(s.rows(t, "t"))

@@ -97,7 +97,7 @@ func TestRemovedDestination(t *testing.T) {
 		f.begin(settings{extra: true})
 		f.reload(settings{}, f.a, f.b)
 		f.start(f.c)
-		f.expectStandby(f.c, f.a, "destination extra, which a reload has removed")
+		f.expectStandby(f.c, f.a, "pipeline extra, which a reload has removed")
 		f.c.awaitOwnership() // of the other destination
 		if status := f.run(f.a, "status --require-healthy"); strings.Contains(status, "extra:") {
 			f.t.Errorf("the destination is listed:\n%s", status)

@@ -147,7 +147,7 @@ func TestRenamedDeploymentWithFileState(t *testing.T) {
 			r.db.Exec("UPDATE t SET balance = 300")
 			if c.crashes {
 				r.addDeployment()
-				r.expectOutput(1, "may have published messages after the cursor", "check")
+				r.expectOutput(1, "may have published messages after the saved position", "check")
 				expectStop(t, process.Start(t, r.config), errcode.SinkReplayRequired)
 				r.replace("deployment: production", "")
 				r.publish()

@@ -107,7 +107,7 @@ func TestUnreadableStateIsNotLost(t *testing.T) {
 	r.publish("INSERT INTO t VALUES (1, 100)")
 	r.config = metaLine.ReplaceAllLiteralString(r.config, fmt.Sprintf("meta: { mysql: { address: %q, user: %s, password: wrong } }", r.db.Addr, r.db.User))
 	out := r.expectCommand(1, "check", "--verbose")
-	if !strings.Contains(out, "ERROR 1045") || strings.Contains(out, string(errcode.SinkStateLost)) || strings.Contains(out, "no cursor is saved") {
+	if !strings.Contains(out, "ERROR 1045") || strings.Contains(out, string(errcode.SinkStateLost)) || strings.Contains(out, "no position is saved") {
 		t.Errorf("check must report the login, and nothing about the content of the state:\n%s", out)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // I12: the number of connections that check prints is enough, and so is that of a destination without mirrors.
 func TestMirrorsShareLimitedConnections(t *testing.T) {
 	t.Parallel()
-	for limit, verdict := range map[int]string{12: "this destination needs 12", 6: "WITH MAX_USER_CONNECTIONS 12;"} {
+	for limit, verdict := range map[int]string{12: "this pipeline needs 12", 6: "WITH MAX_USER_CONNECTIONS 12;"} {
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
 			if limit == 12 {
 				testenv.FullOnly(t)
