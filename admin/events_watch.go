@@ -96,9 +96,9 @@ func (w *errorWatch) resolved(working bool) bool {
 func (w *errorWatch) compare(s subject, err string, fatal, working bool) {
 	switch appeared := w.appeared(err, fatal); {
 	case appeared && fatal:
-		s.addError("failed", levelError, "Failed", err)
+		s.addError("failed", levelError, "Stopped", err)
 	case appeared:
-		s.addError("failing", levelWarning, "Failing, and retrying", err)
+		s.addError("failing", levelWarning, "Retrying", err)
 	case w.resolved(working):
 		s.add("recovered", levelInfo, "Recovered")
 	}
@@ -122,10 +122,14 @@ func (s *Sink) failed() bool {
 	return s.Error != "" && slices.Contains([]string{"stopped", "idle", Rewinding, Paused}, s.State)
 }
 
-// isOutage reports whether an error is that of an unreachable broker. That is retried in every state.
-func isOutage(err string) bool {
-	code := errcode.Code(errorCode(err))
-	return code == errcode.KafkaUnreachable || code == errcode.PulsarUnreachable
+// Stopped reports whether the destination has an error that it does not retry by itself.
+func (d *Destination) Stopped() bool {
+	return d.failed() && !errcode.Code(errorCode(d.Error)).IsBrokerOutage()
+}
+
+// Stopped reports whether the sink has an error that it does not retry by itself.
+func (s *Sink) Stopped() bool {
+	return s.failed() && !errcode.Code(errorCode(s.Error)).IsBrokerOutage()
 }
 
 func (w *destinationWatch) compare(s subject, d *Destination) {
@@ -139,7 +143,7 @@ func (w *destinationWatch) compare(s subject, d *Destination) {
 	runsHere := running && settled
 	connecting := w.justStarted && !w.everRan && d.State == Standby && !d.Meta
 	if !connecting {
-		w.problem.compare(s, d.Error, d.failed() && !isOutage(d.Error), runsHere || d.State == Standby)
+		w.problem.compare(s, d.Error, d.Stopped(), runsHere || d.State == Standby)
 	}
 	w.comparePosition(s, d)
 	w.compareSinks(s, d, running)
@@ -254,7 +258,7 @@ func (w *sinkWatch) compare(s subject, sink *Sink, destinationWorks bool) {
 			s.add("rewind_ended", levelInfo, "Rewind ended")
 		}
 	}
-	w.problem.compare(s, sink.Error, sink.failed() && !isOutage(sink.Error), active)
+	w.problem.compare(s, sink.Error, sink.Stopped(), active)
 }
 
 // snapshotWatch is what a watcher remembers of a destination's snapshots.

@@ -26,17 +26,17 @@ function faultsOf(d, stops) {
   };
   const repeats = (error, known = faults) => known.some(({ message: m }) => (m.code ? error.includes(`[${m.code}]`) : error.includes(m.text)));
   const affecting = (name) => faults.filter((f) => !f.sink || f.sink.name === name);
-  const sinkStatus = (s) => (s?.error && !sinkStopped(s) ? "blocked" : "stopped");
+  const sinkStatus = (s) => (s?.error && !sinkStopped(s) ? "retrying" : "stopped");
 
   for (const stop of stops) {
-    const status = isOutage(stop.error) ? "blocked" : sinkStatus(sinksOf(d).find((s) => s.name === stop.sink));
+    const status = isOutage(stop.error) ? "retrying" : sinkStatus(sinksOf(d).find((s) => s.name === stop.sink));
     add(stop.sink, status, stop.error, stop);
   }
   for (const s of sinksOf(d)) {
     if (s.error && !repeats(s.error, affecting(s.name))) add(s.name, sinkStatus(s), s.error);
   }
   // A destination whose sinks have all stopped repeats their errors.
-  if (d.error && !repeats(d.error)) add("", destinationStopped(d) ? "stopped" : "blocked", d.error);
+  if (d.error && !repeats(d.error)) add("", destinationStopped(d) ? "stopped" : "retrying", d.error);
   if (d.snapshot?.error && !repeats(d.snapshot.error)) add("", "snapshot failing", d.snapshot.error);
   if (d.retention?.purged && !affecting(d.retention.needed_by).length) {
     add(d.retention.needed_by, "binlog purged", "the source has purged a binlog that is still needed; fix: list the choices with `binlogmq recover`");

@@ -30,7 +30,7 @@ export function incidentView(model, faults) {
       location("Topic", nameList(faults.map((f) => f.message.topic)))),
     message.fix && h("div.recommended", h("h3", "Recommended fix"), h("p.fix", sentence(message.fix)),
       actions.map(([fault]) => actionView(model, fault, actions.length > 1))),
-    status === "blocked" && !message.run && h("p.muted", "binlogmq keeps retrying."),
+    status === "retrying" && !message.run && h("p.muted", "binlogmq keeps retrying."),
     otherChoices(model, faults),
     variants.length > 0 && h("details", h("summary", "What the others report"), variants.map((f) => h("p", h("b", `${f.subject}: `), prose(f.message.text)))),
     distinct(faults.map((f) => model.stops.of(f.d.name).error)).map((error) => h("p.warn", { title: error }, "Cannot list the recovery choices now.")));

@@ -129,10 +129,10 @@ function retryCanHelp(model, d, s) {
 
 /** Returns the tone and the text of a destination's badge. */
 function stateOf(report, d) {
-  if (d.error) return ["bad", destinationStopped(d) ? "Failed" : "Failing"];
+  if (d.error) return ["bad", destinationStopped(d) ? "Stopped" : "Retrying"];
   const failing = sinksOf(d).filter((s) => s.error);
   const paused = sinksOf(d).filter(isPaused);
-  if (failing.some(sinkStopped)) return ["bad", `${counted(failing.filter(sinkStopped).length, "sink")} failed`];
+  if (failing.some(sinkStopped)) return ["bad", `${counted(failing.filter(sinkStopped).length, "sink")} stopped`];
   if (failing.length) return ["bad", `${counted(failing.length, "sink")} retrying`];
   if (d.retention?.purged) return ["bad", "Binlog purged"];
   if (d.snapshot?.error) return ["bad", "Snapshot failing"];
@@ -177,7 +177,7 @@ function sink(model, d, s, index) {
 }
 
 function sinkPill(report, s) {
-  if (s.error) return pill("bad", sinkStopped(s) ? "Failed" : "Retrying");
+  if (s.error) return pill("bad", sinkStopped(s) ? "Stopped" : "Retrying");
   if (isPaused(s)) return pill("warn", `Paused ${duration(Math.floor(secondsBetween(s.paused_since, report.time)))}`);
   if (s.replaying) return pill("warn", "Replaying");
   if (s.throttled) return pill("warn", "Throttled");

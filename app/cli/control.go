@@ -105,7 +105,7 @@ func (a *app) resumeCommand() *cobra.Command {
 		Use:        "resume",
 		SuggestFor: []string{"unpause"},
 		Short:      "Resume a paused sink, or retry a failed one",
-		Long:       "Continue at the saved position. This also retries a failed sink or pipeline.",
+		Long:       "Continue at the saved position. This also retries a stopped sink or pipeline.",
 		Example:    "  binlogmq resume --sink orders\n  binlogmq resume --destination shop",
 	})
 }

@@ -16,6 +16,8 @@ type blockage struct {
 	Code        errcode.Code `json:"code,omitempty"`
 	Error       string       `json:"error"`
 	Recommended admin.Action `json:"recommended"`
+
+	state string // as status and the dashboard name it
 }
 
 // findBlocked asks the process what cannot publish, apart from the stops.
@@ -37,11 +39,12 @@ func (r *recoverRun) blockages(destinations []admin.Destination, stops []admin.S
 			continue
 		}
 		if !d.Healthy() && !repeatsSinks(&d) {
-			all = append(all, newBlockage(d.Name, "", unhealthyReason(&d), configPath))
+			state, reason := unhealthyReason(&d)
+			all = append(all, newBlockage(d.Name, "", state, reason, configPath))
 		}
 		for _, s := range d.Sinks {
 			if (r.sink == "" || r.sink == s.Name) && !s.Healthy() {
-				all = append(all, newBlockage(d.Name, s.Name, s.Error, configPath))
+				all = append(all, newBlockage(d.Name, s.Name, stateRetrying, s.Error, configPath))
 			}
 		}
 	}
@@ -49,22 +52,22 @@ func (r *recoverRun) blockages(destinations []admin.Destination, stops []admin.S
 }
 
 // unhealthyReason returns what status shows for an unhealthy destination.
-func unhealthyReason(d *admin.Destination) string {
+func unhealthyReason(d *admin.Destination) (state, reason string) {
 	switch {
 	case d.Error != "":
-		return d.Error
+		return stateRetrying, d.Error
 	case d.Snapshot != nil && d.Snapshot.Error != "":
-		return d.Snapshot.Error
+		return "snapshot failing", d.Snapshot.Error
 	}
-	return "the pipeline is unhealthy; binlog: " + retentionText(d.Retention)
+	return "binlog purged", "the pipeline is unhealthy; binlog: " + retentionText(d.Retention)
 }
 
-func newBlockage(destination, sink, text, configPath string) blockage {
+func newBlockage(destination, sink, state, text, configPath string) blockage {
 	m := errcode.Parse(text)
 	if m.Command == "" { // otherwise it has stopped since the stops were listed
 		m = errcode.Parse(executor.WhileRetrying(configPath, m.Code).Apply(text))
 	}
-	return blockage{destination, sink, m.Code, m.Error(), admin.Action{Summary: m.Fix, Command: m.Command}}
+	return blockage{destination, sink, m.Code, m.Error(), admin.Action{Summary: m.Fix, Command: m.Command}, state}
 }
 
 func (b blockage) followsFrom(s admin.Stop) bool {
@@ -74,6 +77,6 @@ func (b blockage) followsFrom(s admin.Stop) bool {
 func (r *recoverRun) printBlocked() {
 	for _, b := range r.output.Blocked {
 		r.printf("")
-		r.printUnder(subjectName(b.Destination, b.Sink)+": blocked", r.errorOf(b.Error, b.Destination, b.Sink))
+		r.printUnder(subjectName(b.Destination, b.Sink)+": "+b.state, r.errorOf(b.Error, b.Destination, b.Sink))
 	}
 }

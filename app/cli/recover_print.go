@@ -30,7 +30,11 @@ func subjectName(destination, sink string) string {
 
 // showStop puts the recommended action first. Once the user has chosen, it shows only that choice.
 func (r *recoverRun) showStop(s admin.Stop, chosen string) {
-	heading := subjectName(s.Destination, s.Sink) + ": stopped"
+	state := stateStopped
+	if r.output.Running && errcode.Code(s.Code).IsBrokerOutage() {
+		state = stateRetrying
+	}
+	heading := subjectName(s.Destination, s.Sink) + ": " + state
 	if s.Node != "" {
 		heading += " on " + withoutControls(s.Node)
 	}

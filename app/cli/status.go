@@ -93,17 +93,32 @@ func newUnreachableReport(err error) unreachableReport {
 	return unreachableReport{Code: errcode.Of(err), Error: err.Error(), Failures: failures}
 }
 
+// The words for a pipeline or sink with an error. recover and the dashboard use the same.
+const (
+	stateStopped  = "stopped"  // it waits for an operator
+	stateRetrying = "retrying" // it continues by itself once the cause is gone
+)
+
+func destinationStateText(d *admin.Destination) string {
+	switch {
+	case d.State == admin.Standby && d.ReportedBy != "":
+		return "not checked"
+	case d.State == admin.Paused:
+		return d.State
+	case d.Stopped():
+		return stateStopped
+	case d.Error != "" && d.State != admin.Standby:
+		return stateRetrying
+	case d.Phase != "running":
+		return d.Phase
+	case d.State == "reading" && !d.Connected:
+		return "connecting"
+	}
+	return d.State
+}
+
 func (a *app) printDestination(d *admin.Destination, now time.Time) {
-	state := d.State
-	if d.Phase != "running" && state != admin.Paused {
-		state = d.Phase
-	} else if state == "reading" && !d.Connected {
-		state = "connecting"
-	}
-	if d.State == admin.Standby && d.ReportedBy != "" {
-		state = "not checked"
-	}
-	a.printf("\n%s: %s", d.Name, state)
+	a.printf("\n%s: %s", d.Name, destinationStateText(d))
 	a.field("source", d.Source)
 	ownedElsewhere := !d.Owner && (d.OwnerNode != "" || d.State == admin.Standby)
 	if ownedElsewhere || d.ReportedBy != "" {
@@ -197,14 +212,14 @@ var codeTag = regexp.MustCompile(`\[[A-Z0-9_]+\] `)
 
 func sinkStateText(s *admin.Sink, now time.Time) string {
 	switch {
-	case s.State == admin.Paused && s.Error != "":
-		return "paused, failed"
+	case s.State == admin.Paused && s.Stopped():
+		return "paused, " + stateStopped
 	case s.State == admin.Paused:
 		return "paused for " + secondsText(now.Sub(s.PausedSince).Seconds())
-	case s.Error != "" && (s.State == "stopped" || s.State == "idle"):
-		return "failed"
+	case s.Stopped():
+		return stateStopped
 	case s.Error != "":
-		return "failing"
+		return stateRetrying
 	case s.Replaying:
 		return "replaying"
 	case s.Throttled:

@@ -76,3 +76,34 @@ func TestStatusDoesNotCallADifferingTableEqual(t *testing.T) {
 	}
 	expectText(t, tableLines(notes, now), "sink out: 1 equal when last compared\n", "shop.b: cascade", "its last comparison: 500 extra")
 }
+
+func TestStatusAndRecoverHaveOneWordForAState(t *testing.T) {
+	for _, c := range []struct {
+		state, phase string
+		code         errcode.Code
+		want         string
+	}{
+		{"retrying", "running", errcode.KafkaUnreachable, "retrying"},
+		{"stopped", "failed", errcode.KafkaUnreachable, "retrying"},
+		{"stopped", "failed", errcode.KafkaMessageTooLarge, "stopped"},
+	} {
+		text := c.code.Prefix("refused")
+		d := admin.Destination{Name: "shop", Phase: c.phase, Error: text, Sinks: []admin.Sink{{Name: "out", State: c.state, Error: text}}}
+		if pipeline, sink := destinationStateText(&d), sinkStateText(&d.Sinks[0], time.Time{}); pipeline != c.want || sink != c.want {
+			t.Errorf("%+v: status calls the pipeline %s, and the sink %s", c, pipeline, sink)
+		}
+
+		var stops []admin.Stop
+		if c.state == "stopped" {
+			stops = append(stops, admin.Stop{Destination: "shop", Sink: "out", Code: string(c.code), Error: text})
+		}
+		var out strings.Builder
+		r := &recoverRun{app: &app{out: &out}}
+		r.output.Running = true
+		r.output.Blocked = r.blockages([]admin.Destination{d}, stops, "config.yaml")
+		r.printStops(stops, "")
+		if !strings.Contains(out.String(), "shop/out: "+c.want+"\n") {
+			t.Errorf("%+v: recover prints:\n%s", c, &out)
+		}
+	}
+}

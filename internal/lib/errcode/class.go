@@ -37,3 +37,6 @@ func (c Code) Kind() Class { return entries[c].Class % firstTrait }
 
 // Has reports whether the code has a trait.
 func (c Code) Has(trait Class) bool { return entries[c].Class&trait != 0 }
+
+// IsBrokerOutage reports whether the code is that of an unreachable broker. That is retried in every state.
+func (c Code) IsBrokerOutage() bool { return c == KafkaUnreachable || c == PulsarUnreachable }

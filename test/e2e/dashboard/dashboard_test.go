@@ -92,7 +92,7 @@ func readPage(b *browser) {
 	b.see(".incident code", "SINK_KEY_COLUMN_MISSING")
 	b.see(".incident", markup)
 	b.see(".incident .fix", "apply the edit")
-	b.see(".destination > header .pill", "1 sink failed")
+	b.see(".destination > header .pill", "1 sink stopped")
 	b.see("#events code", "SINK_KEY_COLUMN_MISSING")
 	b.await("document.querySelectorAll('.chart .line').length >= 6")
 	b.await("!document.querySelector('#injected') && !/row-data|NaN|undefined/.test(document.body.outerHTML)")

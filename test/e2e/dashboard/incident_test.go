@@ -88,7 +88,7 @@ func showBlockedSinks(t *testing.T, b *browser) {
 		s.State, s.Error = "retrying", "[SINK_FAILED] pipeline shop, sink "+s.Name+": refused; fix: "+grant+", then run `binlogmq check`"
 	}
 	e.show(t, b, admin.Access{})
-	b.see(".incident header", "blockedshop/search, shop/archive")
+	b.see(".incident header", "retryingshop/search, shop/archive")
 	b.see(".fix", grant+", then run binlogmq check")
 	b.await(oneIncident + " && document.body.innerText.split(/refused/i).length === 2")
 }

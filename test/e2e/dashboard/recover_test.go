@@ -92,7 +92,7 @@ func decline(b *browser) {
 func applyChoice(t *testing.T, b *browser) {
 	e := newFakeEngine(oversized("a", "binlog.000007:4120"))
 	e.show(t, b, admin.Access{})
-	b.see(badge, "1 sink failed")
+	b.see(badge, "1 sink stopped")
 	b.click(".incident summary")
 	b.await("[...document.querySelectorAll('.incident .choice header b')].map(e => e.textContent).join() === 'skip,start-over'")
 	b.see(".recommended button", "Apply retry")
@@ -117,7 +117,7 @@ func applyChoice(t *testing.T, b *browser) {
 	b.see(badge, "Streaming")
 	e.expect(t, "skip [a]")
 	b.await("!document.querySelector('.incident')")
-	b.await("/Recovered.*Applied choice \"skip\".*Failed/s.test(document.querySelector('#events').innerText)")
+	b.await("/Recovered.*Applied choice \"skip\".*Stopped/s.test(document.querySelector('#events').innerText)")
 }
 
 func refuseChangedStop(t *testing.T, b *browser) {
@@ -159,9 +159,9 @@ func showChoicesReadOnly(t *testing.T, b *browser) {
 func retrySafely(t *testing.T, b *browser) {
 	e := newFakeEngine(oversized("a", "binlog.000007:4120"), fenced("archive"))
 	e.show(t, b, admin.Access{})
-	b.see(badge, "2 sinks failed")
+	b.see(badge, "2 sinks stopped")
 	b.click("[data-sink=search][data-action=retry]")
-	b.see(badge, "1 sink failed")
+	b.see(badge, "1 sink stopped")
 	e.expect(t, "retry [a]")
 }
 

@@ -189,7 +189,7 @@ func TestMirrorIncidents(t *testing.T) {
 	s.exec("INSERT INTO orders VALUES (5)")
 	s.see(".sink .pill", "Retrying")
 	s.click("[data-sink=a][data-action=pause]")
-	const misleading = "/deleted topics|Failed|sink failed|Stopped|Healthy/.test(document.querySelector('#process').innerText + document.querySelector('#overview').innerText)"
+	const misleading = "/deleted topics|sink stopped|Stopped|Healthy/.test(document.querySelector('#process').innerText + document.querySelector('#overview').innerText)"
 	s.Await("the pause", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].State == admin.Paused })
 	s.never(misleading)
 	s.screenshot("outage-paused")
