@@ -153,7 +153,7 @@ func (x *Protection) Suspects(t *event.Table, absent bool) Suspicion {
 		return Unrelated
 	}
 	similar := tablefilter.NearMiss(x.Pattern, t.TableName())
-	if x.hasRule == nil {
+	if x.IsExclusion() {
 		namesake := x.Misplaced && tablefilter.MatchesInAnyDatabase(x.Pattern, t.Name)
 		misspelled := similar && absent
 		if (namesake || misspelled) && !x.accepts(t) {
@@ -174,6 +174,9 @@ func (x *Protection) Suspects(t *event.Table, absent bool) Suspicion {
 	}
 	return SameColumns
 }
+
+// IsExclusion reports whether x is an exclusion, and not a rule.
+func (x *Protection) IsExclusion() bool { return x.hasRule == nil }
 
 // hasColumns reports whether t has all the columns that x names.
 func (x *Protection) hasColumns(t *event.Table) bool {
@@ -208,7 +211,7 @@ func (x *Protection) Explain(t *event.Table, why Suspicion) error {
 		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s is in a database that is not captured, but the published table %s has its name", x.locateKey(x.key), x.Pattern, name).
 			WithFixf("write %q; or, if that table should be published, append %q to this list", "!"+name, name)
 	}
-	if x.hasRule == nil {
+	if x.IsExclusion() {
 		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s does not exist, but the published table %s has a similar name", x.locateKey(x.key), x.Pattern, name).
 			WithFixf("write %q; or, if that table should be published, append %q to this list", "!"+name, name)
 	}

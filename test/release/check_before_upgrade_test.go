@@ -23,22 +23,23 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// oldFile is a hand-written file of 0.9 that the current release refuses or stops with.
+// oldFile is a hand-written file of an earlier release that the current release refuses or stops with.
 type oldFile struct {
+	release     string
 	text        string
-	afterStart  []string // statements that 0.9 reads
+	afterStart  []string // statements that the release reads
 	rows        []string // statements that add a row with the ID $N to each topic
 	topics      []string // on Kafka, or on Pulsar if they have a scheme
 	corrections []correction
 	rowStops    []string                 // the ends of the warnings about rows
-	stop        func(*process.Child)     // ends 0.9
+	stop        func(*process.Child)     // ends the release
 	state       func() map[string]string // what a check must not change
 }
 
 // correction is an edit that check must ask for. In replacement, $LINE stands for printed.
 type correction struct{ printed, old, replacement string }
 
-// upgrade follows the changelog: it runs check alongside 0.9, and adds what that one run has printed.
+// upgrade follows the changelog: it runs check alongside the release, and adds what that one run has printed.
 func (w *workspace) upgrade(f oldFile) {
 	t, current := w.t, process.Binary(w.t)
 	rows := 0
@@ -49,7 +50,7 @@ func (w *workspace) upgrade(f oldFile) {
 		}
 	}
 	w.write("config.yaml", f.text)
-	p := w.start(checkout(t, release09).binary)
+	p := w.start(checkout(t, f.release).binary)
 	w.sql(f.afterStart...)
 	addRows()
 	w.catchUp(p) // a sink saves its state before it uses a new topic
@@ -128,6 +129,7 @@ func TestCheckBeforeUpgradeWithFileState(t *testing.T) {
 	}
 	const kafka = "kafka: { brokers: [$KAFKA], topics: { partitions: 1 } }"
 	w.upgrade(oldFile{
+		release: release09,
 		text: `
 meta: { file: { directory: $DIR/data }, save_interval: 1h }
 admin: { listen: "$ADMIN", token: $TOKEN }
@@ -185,6 +187,52 @@ destinations:
 	})
 }
 
+// TestCheckBeforeUpgradeFrom10 has one file that meets each row of the changelog's "What can stop an upgraded pipeline".
+func TestCheckBeforeUpgradeFrom10(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t, testenv.MySQL(t, "mysql"))
+	w.sql("CREATE TABLE users (id INT PRIMARY KEY, email VARCHAR(20), login VARCHAR(20) DEFAULT (LOWER(email)))",
+		fmt.Sprintf("CREATE USER $DB IDENTIFIED BY '%s'", w.password), "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO $DB", "GRANT SELECT ON $DB.users TO $DB")
+	rows := []string{"INSERT INTO users (id, email) VALUES ($N, 'A')"}
+	for i, table := range []string{"events", "items", "cards", "tokens", "east", "west"} {
+		w.sql("CREATE TABLE "+table+" (id INT PRIMARY KEY)", "GRANT SELECT ON $DB."+table+" TO $DB")
+		rows = append(rows, fmt.Sprintf("INSERT INTO %s VALUES (%d$N)", table, i+1))
+	}
+	const kafka = "kafka: { brokers: [$KAFKA], topics: { partitions: 1 } }"
+	w.upgrade(oldFile{
+		release: release10,
+		text: `
+meta: { file: { directory: $DIR/data } }
+admin: { listen: "$ADMIN", token: $TOKEN }
+destinations:
+  - source: mysql://$DB:${MYSQL_PWD}@$HOST:$PORT/$DB
+    start: snapshot
+    sinks:
+      - { name: short, ` + kafka + `, tables: [$DB.events] }
+      - { name: unwrapped, ` + kafka + `, tables: [$DB.items], mirror: true, auto_repair: { delay: 100ms, load: 100% }, topic: "{schema}.{table}",
+          codec: debezium, debezium: { schemas.enable: false, unwrap: { delete.tombstone.handling.mode: rewrite } } }
+      - { name: derived, ` + kafka + `, auto_repair: false, tables: [$DB.users], columns: [{ table: $DB.users, exclude: [email] }] }
+      - { name: excluded, ` + kafka + `, auto_repair: false, tables: [$DB.c*, $DB.t*, "!other.cards", "!*.token"] }
+      - { name: east, ` + kafka + `, auto_repair: false, tables: [$DB.east], codec: flat, topic: $DB.shared }
+      - { name: west, ` + kafka + `, auto_repair: false, tables: [$DB.west], codec: flat, topic: $DB.shared }
+`,
+		rows:   rows,
+		topics: []string{"$DB.users", "$DB.cards", "$DB.tokens"},
+		corrections: []correction{
+			{"mirror: false", "name: short,", "name: short, $LINE,"},
+			{"tombstones: false", "name: unwrapped,", "name: unwrapped, $LINE,"},
+			{"{table: '$DB.users', keep: ['login']}", "columns: [", "columns: [$LINE, "},
+			{`"$DB.cards"`, `"!*.token"`, `"!*.token", $LINE`},
+			{`"$DB.tokens"`, `"!*.token"`, `"!*.token", $LINE`},
+			{`tables: ["$DB.*"]`, "start:", "$LINE\n    start:"},
+			{"unique_keys: false", "name: east,", "name: east, $LINE,"},
+			{"unique_keys: false", "name: west,", "name: west, $LINE,"},
+		},
+		stop:  (*process.Child).Stop,
+		state: w.filesAndTopics,
+	})
+}
+
 // filesAndTopics describes the state directory, and names the workspace's Kafka topics.
 func (w *workspace) filesAndTopics() map[string]string {
 	all := map[string]string{}
@@ -226,6 +274,7 @@ func TestCheckBeforeUpgradeWithStateInMySQL(t *testing.T) {
 	w.sql("SET GLOBAL binlog_row_image = NOBLOB", "CREATE TABLE versions"+declaredPeriod, "CREATE TABLE t (id INT PRIMARY KEY)",
 		fmt.Sprintf("CREATE USER $DB IDENTIFIED BY '%s'", w.password), "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO $DB", "GRANT SELECT ON $DB.* TO $DB")
 	w.upgrade(oldFile{
+		release: release09,
 		text: `
 meta: { mysql: { address: "$HOST:$PORT", $STATE, database: saved } }
 admin: { listen: "$ADMIN" }
@@ -257,6 +306,7 @@ func TestCheckBeforeUpgradeWithStateInZooKeeper(t *testing.T) {
 	w.placeholders = append(w.placeholders, "$ZOOKEEPER", servers[0], "$PULSAR", broker.URL)
 	w.sql("CREATE TABLE t (id INT PRIMARY KEY, price DECIMAL(4,2))", "CREATE TABLE unused LIKE t", "CREATE TABLE cards LIKE t", "CREATE TABLE keys_ LIKE t")
 	w.upgrade(oldFile{
+		release: release09,
 		text: `
 meta: { zookeeper: { servers: "$ZOOKEEPER", root: /$DB } }
 admin: { listen: "$ADMIN", token: $TOKEN }

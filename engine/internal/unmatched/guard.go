@@ -67,10 +67,27 @@ type Stop struct {
 	err        error
 	guard      *Guard
 	protection *transform.Protection
+	judged     []*event.Table
 }
 
 func (s *Stop) Error() string { return s.err.Error() }
 func (s *Stop) Unwrap() error { return s.err }
+
+// OfExclusions returns an error for each table that an exclusion suspects. A stop names only
+// one, but each table that should stay published needs an entry of its own in the file.
+func (s *Stop) OfExclusions() (all []error) {
+	g := s.guard
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, p := range g.pending() {
+		for _, t := range s.judged {
+			if why := p.Suspects(t, g.absent[p.ID]); p.IsExclusion() && why != transform.Unrelated {
+				all = append(all, p.Explain(t, why))
+			}
+		}
+	}
+	return all
+}
 
 // Lasts reports whether the protection still has no table. It only lists names.
 func (s *Stop) Lasts(ctx context.Context) bool {
@@ -167,7 +184,7 @@ func (g *Guard) judge(tables ...*event.Table) error {
 			}
 		}
 		if suspect != nil {
-			return &Stop{p.Explain(suspect, strongest), g, p}
+			return &Stop{p.Explain(suspect, strongest), g, p, tables}
 		}
 	}
 	return nil

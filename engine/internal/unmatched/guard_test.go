@@ -203,3 +203,16 @@ func TestStatementsProveATable(t *testing.T) {
 		}
 	}
 }
+
+func TestStopListsEveryTableThatExclusionsSuspect(t *testing.T) {
+	w := &world{tables: []*event.Table{table("shop.cards", "id"), table("shop.orders", "id"), table("shop.tokens", "id")}}
+	err := w.guard(t, transform.Rules{}, "shop.*", "!other.cards", "!*.token").Check(t.Context())
+	stop, ok := errors.AsType[*Stop](err)
+	if !ok {
+		t.Fatalf("got %v, want a stop", err)
+	}
+	all := stop.OfExclusions()
+	if len(all) != 2 || all[0].Error() != stop.Error() || !strings.Contains(all[1].Error(), `append "shop.tokens"`) {
+		t.Errorf("got %q", all)
+	}
+}
