@@ -27,7 +27,7 @@ func TestDocumentRefused(t *testing.T) {
 	if _, err := EncodeDocument("shop", "schema", []byte("{")); err == nil {
 		t.Error("what is no JSON is encoded")
 	}
-	if _, err := EncodeDocument("", "schema", []byte("{}")); err == nil || !strings.Contains(err.Error(), "destination") {
+	if _, err := EncodeDocument("", "schema", []byte("{}")); err == nil || !strings.Contains(err.Error(), "pipeline") {
 		t.Errorf("%v", err)
 	}
 }

@@ -35,7 +35,7 @@ func (l *DriftLog) FindDenied(ctx context.Context, source Access, d *config.Dest
 			denial.Problem, denial.Parent = "a cascade could pass unseen through "+u.Ancestor+", which the source's account cannot read", true
 		}
 		if u.Ancestor == u.Name.String() {
-			denial.Problem = "column grants hide its foreign keys, so only a comparison finds what a cascade has changed"
+			denial.Problem = "column grants hide its foreign keys, so only an audit finds what a cascade has changed"
 			denial.OwnKeys = true
 		}
 		if published(u.Ref) {
