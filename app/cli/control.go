@@ -104,7 +104,7 @@ func (a *app) resumeCommand() *cobra.Command {
 	return a.pauseOrResume(false, "resumed", &cobra.Command{
 		Use:        "resume",
 		SuggestFor: []string{"unpause"},
-		Short:      "Resume a paused sink, or retry a failed one",
+		Short:      "Resume a paused sink, or retry a stopped one",
 		Long:       "Continue at the saved position. This also retries a stopped sink or pipeline.",
 		Example:    "  binlogmq resume --sink orders\n  binlogmq resume --destination shop",
 	})
