@@ -63,4 +63,40 @@
 // compares gtid_purged when polling shows a change, and before the rows of a table with a
 // new table ID, so it decodes no row with a replaced definition. The first file's header
 // distinguishes such transactions from purged ones.
+//
+// # Choosing a server
+//
+// A stream leaves its server if that does not answer or lacks the position. It takes the first
+// listed server that has the position, and prefers one that gets new transactions. It also leaves
+// a server that has replicated nothing for 15 seconds, while another has all its transactions and
+// more. If the stream waits for commits, only committed transactions count, so it leaves an old
+// primary whose commits hang. What a MySQL server wrote by itself as a replica does not count as more.
+//
+// After a semi-synchronous primary is lost, only these servers qualify:
+//
+//   - A writable server.
+//   - That primary, if it became read-only without a restart, as in a planned switchover.
+//   - With GTIDs, a read-only server that has a backlog which the new primary has purged. The new
+//     primary must have all its transactions from the old one, and it may replicate from no other server.
+//   - A replica whose replication runs, if the primary is no longer listed. With MySQL's GTIDs, the
+//     old primary may be that replica and stay listed, once all its own transactions are read.
+//
+// A move forgives a replica's errant transaction that changes no captured row or definition.
+// Accounts, statistics, views and stored programs are not definitions, but indexes are. A server
+// counts as a replica if it runs replication, or is read-only and has replication settings. If a
+// server reuses such a GTID for a captured change, that change is published. A return to the replica
+// needs no operator, even after a purge. On MariaDB, a new server need not have a domain that was
+// read to its end before DELETE_DOMAIN_ID removed it.
+//
+// Without GTIDs, a new server's own secondary indexes, defaults, storage options and empty tables
+// do not prevent a move. With schema: log, its dropped and unique indexes do.
+//
+// # Abandoned sessions
+//
+// The source may never learn that a client's host has died, so each session ends without our help.
+// An idle one, or one that reads a chunk, ends after about a minute. The scan of a table without a
+// key ends after ten minutes unread, and a dump a day after the network's buffers have filled.
+// A successor ends both sooner. That is the same process after a reconnect, or the next owner with the
+// same account. It recognizes its predecessor's sessions by a user lock, and spares an owner that
+// still queries the source. If the server refuses KILL or user locks, only the timeouts apply.
 package connector

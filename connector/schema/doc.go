@@ -60,6 +60,18 @@
 //
 // Replacing versions outdates all open views, so their readers must open it again.
 //
+// # Undoing later statements
+//
+// A definition that is looked up is the current one, so later statements are undone. That works for
+// added columns and primary keys, renames, indexes, constraints, defaults, options and partitions,
+// but a dropped unique key is not restored. MODIFY, CHANGE and CONVERT TO are undone only if the
+// binlog describes the old column. It lacks ENUM and SET values, and has signedness and character
+// sets only with MINIMAL metadata. Drops, moved columns, a change of visibility and
+// ADD COLUMN IF NOT EXISTS cannot be undone.
+//
+// A lookup is also needed after unknown syntax, a partly failed statement, MariaDB's
+// CREATE OR REPLACE TABLE ... LIKE, and a copy of a temporary table.
+//
 // # Lineage
 //
 // A column rule names one table and column, but must protect their data under every name

@@ -53,6 +53,12 @@
 // A durable subscription keeps messages for later consumers (hold.go). The broker may expire
 // it, so the sink visits it regularly, and restores it if it is gone (hold_visit.go).
 //
+// A visit is due every five minutes, or hourly while the partition is idle, and sooner if the namespace's
+// expiry needs that. A sink that cannot read the expiry visits more often after each loss. After a stop,
+// a lost subscription counts as having held messages if the sink has published within hold.time.
+// A topic that is no longer used keeps its empty subscription if another sink has published there
+// since, or if this sink could not create the topic again.
+//
 // # Tables without a key
 //
 // Compaction keeps one message per key, so the topic of such a table gets an unlimited
