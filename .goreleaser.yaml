@@ -34,6 +34,7 @@ archives:
       - docker-compose.yml
       - deploy/helm
       - engine/example_test.go
+      - examples/cache/README.md
       - examples/cache/main.go
       - examples/cache/go.*
       - examples/search
@@ -75,6 +76,7 @@ nfpms:
       - { src: docker-compose.yml, dst: /usr/share/doc/binlogmq/docker-compose.yml }
       - { src: deploy/helm, dst: /usr/share/doc/binlogmq/deploy/helm }
       - { src: engine/example_test.go, dst: /usr/share/doc/binlogmq/engine/example_test.go }
+      - { src: examples/cache/README.md, dst: /usr/share/doc/binlogmq/examples/cache/README.md }
       - { src: examples/cache/main.go, dst: /usr/share/doc/binlogmq/examples/cache/main.go }
       - { src: examples/cache/go.mod, dst: /usr/share/doc/binlogmq/examples/cache/go.mod }
       - { src: examples/cache/go.sum, dst: /usr/share/doc/binlogmq/examples/cache/go.sum }

@@ -7,10 +7,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
-	"regexp"
-	"strings"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
@@ -115,26 +112,6 @@ func subscribe(ctx context.Context, c *server.Client) error {
 		}
 		if err := c.Ack(ctx, batch.ID, nil); err != nil {
 			return err
-		}
-	}
-}
-
-func TestManualShowsCompiledCode(t *testing.T) {
-	read := func(path string) string {
-		data, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return strings.Join(strings.Fields(string(data)), " ")
-	}
-	code := read("example_test.go")
-	snippets := regexp.MustCompile("```go (.*?) ```").FindAllStringSubmatch(read("../docs/reference/library.md"), -1)
-	if len(snippets) == 0 {
-		t.Fatal("the manual has no snippets")
-	}
-	for _, snippet := range snippets {
-		if !strings.Contains(code, snippet[1]) {
-			t.Errorf("no example has this snippet: %s", snippet[1])
 		}
 	}
 }

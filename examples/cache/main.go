@@ -1,4 +1,4 @@
-// Cache keeps the rows of a Kafka mirror in Redis. See docs/guide/consuming.md.
+// Cache keeps the rows of a Kafka mirror in Redis. See README.md.
 //
 //	cache:row:TOPIC:KEY  a row
 //	cache:ready          exists while the cache has every row, and keeps up

@@ -1,4 +1,4 @@
-// Search keeps one OpenSearch document for each order, with its items. See docs/guide/search.md.
+// Search keeps one OpenSearch document for each order, with its items. See README.md.
 //
 // This file reads Kafka, join.go builds the documents, and index.go stores them.
 package main

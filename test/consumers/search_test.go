@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	searchPage = "../../docs/guide/search.md"
+	searchPage = "../../examples/search/README.md"
 	loadedLine = "the first load is complete"
 
 	searchKills = 10 // of each program

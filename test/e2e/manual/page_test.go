@@ -42,8 +42,10 @@ func guide(t *testing.T) []string {
 	return paths
 }
 
-// pages returns the paths of the README and the guide.
-func pages(t *testing.T) []string { return append(guide(t), root+"/README.md") }
+// pages returns the paths of the guide and the READMEs.
+func pages(t *testing.T) []string {
+	return append(guide(t), root+"/README.md", root+"/examples/cache/README.md", root+"/examples/search/README.md")
+}
 
 var comment = regexp.MustCompile(`^<!-- (?:exits with 1|(test|file|not run): (.+)) -->$`)
 

@@ -39,9 +39,12 @@ var plans = map[string]struct {
 	"kafka":           {after: configured, equal: true},
 	"pulsar":          {after: account, equal: true},
 	"rules":           {after: configured, quick: true},
+	"snapshots":       {after: running, equal: true},
 	"mirrors":         {after: running, equal: true},
 	"erasure":         {after: running, equal: true},
 	"consuming":       {after: configured, equal: true},
+	"go":              {},
+	"cache":           {after: configured},
 	"search":          {after: configured},
 	"operating":       {after: running, recipes: true, equal: true, quick: true},
 	"growing":         {after: running, recipes: true, equal: true},
@@ -53,6 +56,9 @@ var plans = map[string]struct {
 func TestPages(t *testing.T) {
 	for _, path := range pages(t) {
 		name, steps := strings.TrimSuffix(filepath.Base(path), ".md"), parsePage(t, path)
+		if strings.HasPrefix(path, root+"/examples/") {
+			name = filepath.Base(filepath.Dir(path))
+		}
 		if !slices.ContainsFunc(steps, func(s step) bool { return s.kind != "heading" && s.kind != "text" }) {
 			continue
 		}

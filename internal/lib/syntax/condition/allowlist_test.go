@@ -8,7 +8,7 @@ import (
 )
 
 func TestManualListsAllowedFunctions(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/reference/snapshots.md")
+	page, err := os.ReadFile("../../../../docs/guide/snapshots.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,12 +22,12 @@ func TestManualListsAllowedFunctions(t *testing.T) {
 	allowed := slices.Concat(functions, clocks)
 	for _, name := range allowed {
 		if !slices.Contains(listed, name) {
-			t.Errorf("docs/reference/snapshots.md does not list the function %s", name)
+			t.Errorf("docs/guide/snapshots.md does not list the function %s", name)
 		}
 	}
 	for _, name := range listed {
 		if !slices.Contains(allowed, name) {
-			t.Errorf("docs/reference/snapshots.md lists the function %s, which is not allowed", name)
+			t.Errorf("docs/guide/snapshots.md lists the function %s, which is not allowed", name)
 		}
 	}
 }
