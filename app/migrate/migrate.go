@@ -1,6 +1,14 @@
 // Package migrate translates the configuration of Debezium, Maxwell or Canal
 // into binlogmq's. It accounts for every option, and returns no configuration
 // if an option that changes messages has no equivalent.
+//
+// Regular expressions become wildcard patterns: (eu|us)\.order.* gives (?i)eu.order* and (?i)us.order*,
+// because Debezium and Canal ignore case. An unescaped dot between names is read as the separator, but in
+// column lists .*.password also matches old_password, as in Debezium.
+//
+// The settings of Connect's default topic creation group become a last group for *, because its other
+// groups do not inherit them. A worker's properties win over a Compose file or a Strimzi resource, and
+// Canal's Compose variables win over its files.
 package migrate
 
 import (

@@ -1,6 +1,16 @@
 // Package recipe writes the consumer's side of a mirror: the statements or settings with which
 // ClickHouse, Flink or a JDBC sink keeps a copy of its tables. It does no I/O.
 //
+// A sync script for PostgreSQL or MySQL creates missing tables and columns, and widens integers, decimals
+// and dates. It warns about any other difference. With --wait, it waits five seconds for a lock, and fails
+// at the end if the connector cannot write a column. Only key columns are NOT NULL.
+//
+// ClickHouse's objects have the comment "binlogmq DEPLOYMENT/DESTINATION/SINK", and the script refuses to
+// replace one without it. A row's __version is seq * 1024 + sub, or the offset without the seq header.
+//
+// Pulsar's JDBC sink does not read the compacted view, in which it could miss deletes. There BIT(1) becomes
+// bigint, TIME interval and a geometry text, and a table with only key columns gets the column __unused.
+//
 // A target consists of the sink settings that it needs, a column of [Types], and templates.
 // test/consumers runs each target's output in the real consumer.
 package recipe

@@ -29,7 +29,7 @@ import (
 
 var (
 	brokers    = flag.String("kafka", "127.0.0.1:9092", "Kafka brokers, separated by commas")
-	redisURL   = flag.String("redis", "redis://127.0.0.1:6379", "URL of Redis")
+	redisURL   = flag.String("redis", "redis://127.0.0.1:6379", "URL of Redis, which may have USER:PASSWORD@; use rediss:// for TLS")
 	heartbeats = flag.String("heartbeats", "__debezium-heartbeat.shop", "the sink's heartbeat topic")
 	maxLag     = flag.Duration("max-lag", 30*time.Second, "how far the cache may be behind its topics while it is ready")
 	mayBeEmpty = flag.String("may-be-empty", "", "topics that need not exist because their tables may be empty, separated by commas")

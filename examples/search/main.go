@@ -22,7 +22,7 @@ var (
 	brokers    = flag.String("kafka", "127.0.0.1:9092", "Kafka brokers, separated by commas")
 	topic      = flag.String("topic", "shop.orders", "the topic with orders and items")
 	heartbeats = flag.String("heartbeats", "__debezium-heartbeat.shop", "the sink's heartbeat topic")
-	searchURL  = flag.String("opensearch", "http://127.0.0.1:9200", "URL of OpenSearch")
+	searchURL  = flag.String("opensearch", "http://127.0.0.1:9200", "URL of OpenSearch, which may have USER:PASSWORD@")
 	index      = flag.String("index", "orders-1", "the index to write; a new name starts a rebuild")
 	alias      = flag.String("alias", "orders", "the name to search, which moves to the index after its first load")
 	definition = flag.String("definition", "index.json", "file with the settings and mappings of a new index")

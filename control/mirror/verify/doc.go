@@ -49,6 +49,34 @@
 // the same message key. So a guard also drops each removal whose key has got a message between
 // the comparison and the repair's position in the stream.
 //
+// # Results that need care
+//
+// findings.go describes each reason. These rules decide the less obvious ones:
+//
+//   - Outside a mirror, a row without a message is unknown, unless the topic should have it and
+//     retention cannot have removed it. Pulsar reports no removals, so more rows are unknown there.
+//     A TRUNCATE message then counts as a delete of all earlier keys of its table.
+//   - An older message still equals its row after a column is widened, or a NULL one is added.
+//     The exception is debezium without schemas, where more DECIMAL or DATETIME digits change the text.
+//   - A message is stale after a removed mask, a new hash secret or new options of the codec, and if
+//     the registry no longer has its schema. So is a stub whose row now fits, and the last part of
+//     a split row once oversize is no longer split.
+//   - A lingering delete of a text key is also looked up, because a consumer's collation may equate
+//     it with the key of a live row. That row is published again.
+//   - One key is read from its partition only, unless a sink reset, added partitions or altered
+//     key columns may have put it in others. Outside a mirror, it can be unknown where a full
+//     comparison finds it missing.
+//
+// A rehearsal takes schemas and fields from a table's newest message. It reports a column's values
+// if they have another form, or if at least half of them differ. Otherwise the rows are the old tool's faults.
+//
+// # Cost
+//
+// A comparison scans the table a second time if rows or messages are missing, or over 10,000 keys
+// differ. Tables with under 2,000 rows are compared first, in groups. Temporary files take 27 bytes for
+// a row or message, 35 and the key for a row to repair, and 100, 12 per column and the last value for
+// a key to remove. They leave a tenth of the disk free.
+//
 // # Terms
 //
 //   - Nominee: a key that a cascade may have changed.

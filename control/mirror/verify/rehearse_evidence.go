@@ -53,20 +53,20 @@ type Mismatch struct {
 	Setting string `json:"setting,omitempty"`
 }
 
-// The values of Mismatch.Kind, which docs/reference/compatibility.md explains.
+// The values of Mismatch.Kind.
 const (
-	kindTopic     = "topic"
-	kindFormat    = "format"
-	kindKey       = "key"
-	kindPartition = "partition"
-	kindSchema    = "schema"
-	kindField     = "field"
-	kindValue     = "value"
-	kindZeroDate  = "zero_date"
-	kindFiltered  = "filtered"
+	kindTopic     = "topic"     // the sink's topic does not exist
+	kindFormat    = "format"    // messages are not in the sink's format, or their key cannot be read
+	kindKey       = "key"       // the key's bytes differ
+	kindPartition = "partition" // the key would move
+	kindSchema    = "schema"    // a type or the schema's name differs, or only one tool sends schemas
+	kindField     = "field"     // only one tool publishes a column, or a field of the envelope
+	kindValue     = "value"     // values have another form, or at least half of them differ
+	kindZeroDate  = "zero_date" // only one tool writes a zero date as null
+	kindFiltered  = "filtered"  // the old tool publishes rows that the sink's filters drop
 
-	kindStale   = "stale"
-	kindDeleted = "deleted"
+	kindStale   = "stale"   // the old tool's last message has another value than the row
+	kindDeleted = "deleted" // the old tool's key has no row
 
 	kindEqual = "equal" // is never reported
 )
