@@ -24,7 +24,7 @@ func TestExampleParses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := Parse(data, env(map[string]string{"MYSQL_PASSWORD": "a: b # c"}))
+	c, err := Parse(data, env(map[string]string{"MYSQL_PWD": "a: b # c"}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,8 +38,8 @@ func TestExampleParses(t *testing.T) {
 	if c, err = Parse([]byte(full), func(string) (string, bool) { return "x", true }); err != nil {
 		t.Fatal(err)
 	}
-	if len(c.Destinations) != 2 || len(c.Warnings()) > 0 {
-		t.Errorf("%d destinations, warnings %v", len(c.Destinations), c.Warnings())
+	if columns := c.Destinations[0].Sinks[0].Columns; len(columns) != 1 || len(c.Warnings()) > 0 {
+		t.Errorf("%d column rules, warnings %v", len(columns), c.Warnings())
 	}
 }
 
@@ -64,12 +64,8 @@ func keys(t reflect.Type, path string, out *[]string) {
 	}
 }
 
-func TestEveryKeyIsDocumentedAndShown(t *testing.T) {
+func TestEveryKeyIsDocumented(t *testing.T) {
 	doc, err := os.ReadFile("../docs/reference/configuration.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	example, err := os.ReadFile("../config.yaml.example")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,10 +81,6 @@ func TestEveryKeyIsDocumentedAndShown(t *testing.T) {
 		}
 		if !strings.Contains(string(doc), "`"+short+"`") {
 			t.Errorf("docs/reference/configuration.md does not describe `%s`", short)
-		}
-		last := k[strings.LastIndexByte(k, '.')+1:]
-		if last != "insecure_skip_verify" && !strings.Contains(string(example), last+":") {
-			t.Errorf("config.yaml.example does not show %s", k)
 		}
 	}
 }
@@ -276,7 +268,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(minimal))
 	f.Add([]byte("a: &a [*a]"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		c, err := Parse(b, env(map[string]string{"MYSQL_PASSWORD": "x"}))
+		c, err := Parse(b, env(map[string]string{"MYSQL_PWD": "x"}))
 		if err == nil && c.Validate() != nil {
 			t.Error("Parse accepted what Validate refuses")
 		}

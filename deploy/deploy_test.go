@@ -122,8 +122,8 @@ func TestShippedConfigurationsWaitForRecovery(t *testing.T) {
 }
 
 // The deployment test runs the commands in the Compose file's header.
-func TestReadmeShowsComposesOwnCommands(t *testing.T) {
-	readme, err := os.ReadFile("../README.md")
+func TestManualShowsComposesOwnCommands(t *testing.T) {
+	page, err := os.ReadFile("../docs/guide/deployment.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestReadmeShowsComposesOwnCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	commands := 0
-	for line := range strings.Lines(string(readme)) {
+	for line := range strings.Lines(string(page)) {
 		if !strings.HasPrefix(line, "docker compose ") {
 			continue
 		}
@@ -142,6 +142,6 @@ func TestReadmeShowsComposesOwnCommands(t *testing.T) {
 		}
 	}
 	if commands == 0 {
-		t.Error("the README has no Compose command")
+		t.Error("the page has no Compose command")
 	}
 }

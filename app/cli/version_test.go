@@ -34,7 +34,7 @@ func TestFilesNameTheRelease(t *testing.T) {
 		{"deploy/helm/binlogmq/Chart.yaml", `(?m)^appVersion: (.*)`, release},
 		{".goreleaser.yaml", `"DIST_VERSION" "(.*)"`, release},
 		{"CHANGELOG.md", `(?m)^## (\d+\.\d+)`, series},
-		{"docs/reference/upgrading.md", `\b(\d+\.\d+)\b`, series},
+		{"docs/guide/upgrading.md", `\b(\d+\.\d+)\b`, series},
 	} {
 		text, err := os.ReadFile(filepath.Join("../..", c.file))
 		if m := regexp.MustCompile(c.pattern).FindSubmatch(text); m == nil || string(m[1]) != c.want {

@@ -31,7 +31,7 @@ func TestDeb(t *testing.T) {
 	dist, root, j := packages.Build(t), t.TempDir(), newJob(t)
 	run(t, dist, "sha256sum", "--check", "checksums.txt")
 	onlyFile(t, dist+"/*.rpm")
-	run(t, dist, "tar", "-tf", onlyFile(t, dist+"/*.tar.gz"), "binlogmq", "completions/binlogmq.zsh", "docs/reference/deployment.md")
+	run(t, dist, "tar", "-tf", onlyFile(t, dist+"/*.tar.gz"), "binlogmq", "completions/binlogmq.zsh", "docs/guide/deployment.md")
 	licenses := run(t, dist, "tar", "-xOf", onlyFile(t, dist+"/*.tar.gz"), "THIRD_PARTY_LICENSES")
 	if !strings.Contains(licenses, licensedModule) {
 		t.Errorf("the archive's THIRD_PARTY_LICENSES lacks %q", licensedModule)
@@ -40,11 +40,11 @@ func TestDeb(t *testing.T) {
 	for path, want := range map[string]string{
 		"DEBIAN/conffiles": "/etc/binlogmq/config.yaml",
 		"DEBIAN/postinst":  "useradd",
-		"usr/share/bash-completion/completions/binlogmq":      "__start_binlogmq",
-		"usr/share/zsh/vendor-completions/_binlogmq":          "#compdef binlogmq",
-		"usr/share/fish/vendor_completions.d/binlogmq.fish":   "complete -c binlogmq",
-		"usr/share/doc/binlogmq/docs/reference/deployment.md": "systemctl",
-		"usr/share/doc/binlogmq/THIRD_PARTY_LICENSES":         licensedModule,
+		"usr/share/bash-completion/completions/binlogmq":    "__start_binlogmq",
+		"usr/share/zsh/vendor-completions/_binlogmq":        "#compdef binlogmq",
+		"usr/share/fish/vendor_completions.d/binlogmq.fish": "complete -c binlogmq",
+		"usr/share/doc/binlogmq/docs/guide/deployment.md":   "systemctl",
+		"usr/share/doc/binlogmq/THIRD_PARTY_LICENSES":       licensedModule,
 	} {
 		if !strings.Contains(readFile(t, filepath.Join(root, path)), want) {
 			t.Errorf("%s lacks %q", path, want)

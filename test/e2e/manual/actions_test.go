@@ -18,7 +18,6 @@ import (
 // actions does what the pages describe in prose.
 var actions = map[string]func(*reader){
 	"start":        (*reader).run,
-	"start over":   startOver,
 	"stop":         (*reader).stop,
 	"pay an order": payOrder,
 	"copy ca.pem":  func(r *reader) { r.save("ca.pem", read(r.t, r.db.CAFile())) },
@@ -49,11 +48,6 @@ var actions = map[string]func(*reader){
 
 	"save Debezium's position": savePosition,
 	"expect the missed change": func(r *reader) { r.awaitOrders(1, `"op":"u"`) },
-}
-
-func startOver(r *reader) {
-	r.stop()
-	r.dir = r.t.TempDir()
 }
 
 // forgetFirstRun leaves a destination without state, whose sink has new topics.

@@ -21,4 +21,7 @@
 //
 // <!-- test: NAME --> does something that the page describes in prose, such as causing
 // an incident; see actions_test.go. To update a page's output, copy it from go test -v.
+//
+// After <!-- test: start over -->, the rest of a page is a test of its own, with a new
+// database and pipeline. Its name has a number, as in operating-2.
 package manual

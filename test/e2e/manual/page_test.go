@@ -119,13 +119,30 @@ func TestOutputIsComparedByItsWords(t *testing.T) {
 	}
 }
 
-func TestGuideCanBeReadInAnHour(t *testing.T) {
-	words := 0
-	for _, path := range guide(t) {
-		words += len(strings.Fields(read(t, path)))
-	}
-	if words > 13000 {
-		t.Errorf("the guide has %d words; move details to the reference", words)
+func TestManualStaysShort(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		patterns []string
+		limit    int
+	}{
+		{"all documents", []string{"*.md", "config.yaml.example", "docs/*/*.md", "docs/*/*/*.md", "examples/*/*.md"}, 73000},
+		{"a newcomer's pages", []string{
+			"README.md", "docs/guide/getting-started.md", "docs/guide/concepts.md", "docs/guide/mysql.md", "docs/guide/kafka.md",
+		}, 4800},
+	} {
+		words := 0
+		for _, pattern := range c.patterns {
+			paths, err := filepath.Glob(root + "/" + pattern)
+			if len(paths) == 0 {
+				t.Fatalf("no file matches %s (%v)", pattern, err)
+			}
+			for _, path := range paths {
+				words += len(strings.Fields(read(t, path)))
+			}
+		}
+		if words > c.limit {
+			t.Errorf("%s have %d words, and the limit is %d; remove repetition, or move internals to comments", c.name, words, c.limit)
+		}
 	}
 }
 
@@ -140,14 +157,14 @@ func TestGuideShowsCompiledCode(t *testing.T) {
 	}
 }
 
-func TestRunbookCoversTheAlerts(t *testing.T) {
+func TestManualCoversTheAlerts(t *testing.T) {
 	alertsIn := func(path string) []string {
 		names := regexp.MustCompile(`Binlogmq\w+`).FindAllString(read(t, root, path), -1)
 		slices.Sort(names)
 		return slices.Compact(names)
 	}
-	shipped, covered := alertsIn("deploy/monitoring/alerts.yaml"), alertsIn("docs/guide/runbook.md")
+	shipped, covered := alertsIn("deploy/monitoring/alerts.yaml"), alertsIn("docs/guide/failures.md")
 	if len(shipped) == 0 || !slices.Equal(shipped, covered) {
-		t.Errorf("the alerts are %v, but the runbook has %v", shipped, covered)
+		t.Errorf("the alerts are %v, but failures.md has %v", shipped, covered)
 	}
 }

@@ -4,6 +4,7 @@ package manual
 
 import (
 	"crypto/rand"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,9 +48,9 @@ var plans = map[string]struct {
 	"cache":           {after: configured},
 	"search":          {after: configured},
 	"operating":       {after: running, recipes: true, equal: true, quick: true},
-	"growing":         {after: running, recipes: true, equal: true},
-	"cluster":         {after: configured, equal: true},
-	"runbook":         {after: running, recipes: true, equal: true},
+	"upgrading":       {after: running, equal: true},
+	"deployment":      {after: configured, equal: true},
+	"failures":        {after: running, recipes: true, equal: true},
 	"migrating":       {after: account},
 }
 
@@ -62,27 +63,42 @@ func TestPages(t *testing.T) {
 		if !slices.ContainsFunc(steps, func(s step) bool { return s.kind != "heading" && s.kind != "text" }) {
 			continue
 		}
-		t.Run(name, func(t *testing.T) {
-			plan := plans[name]
-			if !plan.quick {
-				testenv.FullOnly(t)
+		plan := plans[name]
+		for i, part := range parts(steps) {
+			title := name
+			if i > 0 {
+				title = fmt.Sprintf("%s-%d", name, i+1)
 			}
-			t.Parallel()
-			r := newReader(t, read(t, path))
-			r.prepare(plan.after)
-			for _, s := range steps {
-				if s.kind == "heading" && plan.recipes {
-					r.write()
-					r.awaitEqual()
-					r.write()
+			t.Run(title, func(t *testing.T) {
+				if !plan.quick || i > 0 {
+					testenv.FullOnly(t)
 				}
-				r.follow(path, s)
-			}
-			if plan.equal {
-				r.awaitEqual()
-			}
-		})
+				t.Parallel()
+				r := newReader(t, part)
+				r.prepare(plan.after)
+				for _, s := range part {
+					if s.kind == "heading" && plan.recipes {
+						r.write()
+						r.awaitEqual()
+						r.write()
+					}
+					r.follow(path, s)
+				}
+				if plan.equal {
+					r.awaitEqual()
+				}
+			})
+		}
 	}
+}
+
+// parts splits a page at each action "start over".
+func parts(steps []step) [][]step {
+	at := slices.IndexFunc(steps, func(s step) bool { return s.kind == "action" && s.text == "start over" })
+	if at < 0 {
+		return [][]step{steps}
+	}
+	return append([][]step{steps[:at]}, parts(steps[at+1:])...)
 }
 
 // A reader follows one page, with a MySQL server and a working directory of its own.
@@ -105,7 +121,10 @@ type reader struct {
 	examples []step // shown before they can run
 }
 
-func newReader(t *testing.T, page string) *reader {
+func newReader(t *testing.T, steps []step) *reader {
+	uses := func(address string) bool {
+		return slices.ContainsFunc(steps, func(s step) bool { return strings.Contains(s.text, address) })
+	}
 	base, suffix := t.TempDir(), strings.ToLower(rand.Text()[:6])
 	r := &reader{
 		t:      t,
@@ -129,14 +148,14 @@ func newReader(t *testing.T, page string) *reader {
 		"127.0.0.1:25250", process.FreeAddress(t),
 		"127.0.0.1:11111", process.FreeAddress(t),
 	}
-	if address := "crm-db.example.com:3306"; strings.Contains(page, address) {
+	if address := "crm-db.example.com:3306"; uses(address) {
 		r.other = testenv.NewMySQL(t, "mysql")
 		pairs = append([]string{address, r.other.Addr}, pairs...) // before "crm", which it begins with
 	}
-	if address := "new-kafka.example.com:9092"; strings.Contains(page, address) {
+	if address := "new-kafka.example.com:9092"; uses(address) {
 		pairs = append(pairs, address, testenv.NewKafka(t, 1).Bootstrap[0])
 	}
-	if url := "pulsar://127.0.0.1:6650"; strings.Contains(page, url) {
+	if url := "pulsar://127.0.0.1:6650"; uses(url) {
 		pulsar := testenv.Pulsar(t)
 		pairs = append(pairs, url, pulsar.URL, "http://127.0.0.1:8080", pulsar.AdminURL)
 	}
