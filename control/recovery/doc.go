@@ -94,6 +94,8 @@
 //
 // on_lost_position is a standing answer to lost positions. lost.go decides whose position is
 // lost, and resume.go plans the choice for the setting and for an operator alike.
+// The setting answers no other stop, and no stop of a rewind. On another MySQL server, the setting
+// earliest also omits a sink's acknowledged GTIDs.
 //
 // # Proofs
 //
