@@ -9,6 +9,13 @@
 //
 // # Terms
 //
+//   - Batch: the events that a subscription gets in one call, and acknowledges together.
+//   - Window: the limit on a sink's unacknowledged data.
+//   - Session: the state of a bridge or a sink between two resets. A failure ends the session, and
+//     the next one resends the unacknowledged messages.
+//   - Mark: a sink's count of the messages that it has accepted. The bridge notes it for each
+//     batch, so that the saved state matches the cursor.
+//   - Sub-index: the number that distinguishes the messages of one change.
 //   - Task: consecutive events of one batch, which one goroutine encodes.
 //   - Slab: messages of one task that share a buffer, and are published in one call.
 //   - Batch tracker: the list of unacknowledged batches, which counts the unfinished tasks of each.

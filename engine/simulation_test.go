@@ -128,6 +128,20 @@ func (s schedule) shrink(t *testing.T, violation string) (schedule, string) {
 
 // TestSimulation runs the real engine and commands through random schedules.
 //
+// The bridge, server and snapshot log are real too, and run in simulated time. The source and the
+// state store are in memory. The source describes its tables, so the safeguards of a start run too.
+// A sink is either the real sequenced Kafka sink on kfake, or a fake that deduplicates like Pulsar.
+//
+// Each random schedule mixes row changes, DDL, and uncommitted and errant transactions with faults
+// and operator actions. The test checks loss, duplicates, order, sequences, masks, fencing, health,
+// the independence of sinks, and bounds on rings and readers. Nothing may be reported as stuck. The
+// test does not cover decoding, memory use, transactional delivery, repair, or the snapshot rows of
+// clients. make test-unit runs 150 schedules, and fails if a rule was never checked.
+//
+// A missing change needs a drift record, or must be the announced effect of a choice. A snapshot
+// row may repeat only if its chunk was pending when a cursor moved or became corrupt, or its
+// unfinished snapshot started over.
+//
 // BINLOGMQ_SIM_SCHEDULES sets their number; see testenv.Seeds.
 // BINLOGMQ_SIM_SCHEDULE runs one printed schedule, and shows its log.
 func TestSimulation(t *testing.T) {

@@ -723,7 +723,7 @@ func latency(b *testing.B, s *Sink) {
 	b.ReportMetric(float64(l.all[len(l.all)*99/100].Microseconds())/1000, "p99_ms")
 }
 
-// lanesVariable is the number of partitions of BenchmarkManyLanes.
+// lanesVariable is the number of partitions of BenchmarkManyLanes, such as 10000 with -benchtime 1x.
 const lanesVariable = "BINLOGMQ_KAFKA_LANES"
 
 // BenchmarkManyLanes measures a start with many partitions: each lane synchronizes and sends one

@@ -6,4 +6,8 @@
 // The programs in java/ run from source and print JSON lines. The tests compare
 // these with the Go clients' results and the source database. The package
 // contains only tests and starts no goroutines.
+//
+// Other tests compare the messages with those of Canal, Maxwell and Debezium.
+// TestSameMessagesAsDebezium downloads Debezium, so it needs "-tags integration,debezium", and no
+// make target runs it.
 package compat

@@ -11,4 +11,12 @@
 // The quick tier upgrades from the last release, and TestUpgrade also from the first. The
 // tests can save a release's state for package fixtures, which checks the others without servers.
 // docs/internals/testing.md says how to add a release.
+//
+// The last release's keys, documented commands and flags, routes and metrics must still exist, and
+// a program with its documented Go names must compile. TestBehavior compares messages in every
+// codec but Avro, filters, repairs, exit codes, JSON output, and the files of init and migrate.
+//
+// In a live upgrade, the files that init wrote must resume without an edit, a new epoch or a
+// comparison. The full tier upgrades from each release, and also kills the upgrade at each step of
+// splitting a large state. The tests need the git history.
 package release

@@ -11,4 +11,7 @@
 // With -resume, the full tier prints the events of packages that finished or had a failure with the
 // same inputs, and runs only the others. A failure therefore stays a failure until those inputs change.
 // A run without -resume, and the quick tier, never reuse a result.
+//
+// Four packages run at a time. In the full tier, tests wait while the machine has six private
+// servers per core.
 package main

@@ -618,7 +618,8 @@ func (w *world) checkConvergence() {
 	}
 }
 
-// TestModel runs BINLOGMQ_MODEL_SEEDS seeds; see testenv.Seeds.
+// TestModel checks the three rules in doc.go against a model that knows how each topic of one
+// mirror really differs. It runs BINLOGMQ_MODEL_SEEDS seeds; see testenv.Seeds.
 func TestModel(t *testing.T) {
 	const fullSeeds = 1000
 	first, count := testenv.Seeds(t, "BINLOGMQ_MODEL_SEEDS", testenv.ByTier[uint64](300, fullSeeds))

@@ -16,6 +16,9 @@ import (
 // TestSimulation runs BINLOGMQ_SIM_SCHEDULES schedules; see testenv.Seeds. It checks
 // the three rules of package drift, and two more: evidence shows within the documented time, and
 // an outage alone causes no scan.
+//
+// The goroutines, the policy and the drift log are real. The tables are simulated, and one of them
+// takes hours to compare.
 func TestSimulation(t *testing.T) {
 	count := uint64(30)
 	if testenv.RaceFlags() != nil {

@@ -1,4 +1,7 @@
 // Package tablename has the name of a table, which all packages share.
+//
+// [Ref] adds whether the source ignores case, for code that matches patterns. A stored document
+// that spells the two fields differently has a type SavedName, which converts to and from [Name].
 package tablename
 
 import (

@@ -3,4 +3,6 @@
 // nonzero exit code or an unhealthy status. None may lose data.
 //
 // The tests run binlogmq as a child process and need the integration build tag.
+//
+// The full tier adds stuck readers and sinks.
 package operations
