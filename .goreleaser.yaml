@@ -1,4 +1,4 @@
-# "make dist" builds the archives and packages. docs/reference/deployment.md explains how to push the image.
+# "make dist" builds the archives and packages. docs/guide/deployment.md explains how to push the image.
 version: 2
 project_name: binlogmq
 

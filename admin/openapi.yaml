@@ -4,7 +4,7 @@ info:
   version: "1"
   description: |
     `admin.listen` serves the dashboard, probes, metrics, status and live control of one binlogmq process.
-    With `admin.advertise`, `/api/` [covers the cluster](deployment.md#any-node-answers), unless the query has `local=true`.
+    With `admin.advertise`, `/api/` [covers the cluster](../guide/deployment.md#any-node-answers), unless the query has `local=true`.
     Without it, send a destination's requests to its owner. Send bodies as `application/json`.
     For the status, the events and the stops, `brief=true` omits row keys, and shortens the lists that grow with the tables.
 
@@ -47,7 +47,7 @@ info:
     It can pause, resume, snapshot, reload and recover. It says "Streaming" only while a destination's source, sinks and snapshots all work,
     and "Healthy" only while every destination streams.
 
-    Each incident appears at the top, with the [choices](delivery.md#recovery-choices) of `binlogmq recover`. The page asks before it applies one,
+    Each incident appears at the top, with the [choices](../guide/failures.md#recovery-choices) of `binlogmq recover`. The page asks before it applies one,
     and applies nothing if the stop has changed meanwhile. A reload applies the changes that its dialog shows, even if the file is edited again before you confirm.
 
     The page loads nothing from other hosts, and shows no row data. It keeps the token until the tab closes. Its URLs are relative,
@@ -105,7 +105,7 @@ paths:
     get:
       operationId: getRollout
       summary: Readiness probe for rolling updates
-      description: Once it has passed, it stays passed. See [Rollouts](deployment.md#rollouts).
+      description: Once it has passed, it stays passed. See [Rollouts](../guide/deployment.md#rollouts).
       security: []
       responses:
         "200":

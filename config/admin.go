@@ -15,7 +15,7 @@ type Admin struct {
 	// Default: off.
 	Listen string `yaml:"listen" effect:"restart"`
 	// The `host` or `host:port` at which other nodes reach this one, so that
-	// [any node answers](deployment.md#any-node-answers) for the cluster. All nodes need the same token.
+	// [any node answers](../guide/deployment.md#any-node-answers) for the cluster. All nodes need the same token.
 	Advertise string `yaml:"advertise" effect:"restart"`
 	// Bearer token for `/api/`, the dashboard and profiles. An empty value means no token.
 	// Default: none.

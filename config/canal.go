@@ -20,7 +20,7 @@ type Canal struct {
 	User string `yaml:"user"`
 	// The password, or Canal's hash of it (SHA-1 applied twice, 40 hex digits).
 	Password Secret `yaml:"password"`
-	// A [file](deployment.md#secrets-in-files) with the password.
+	// A [file](../guide/deployment.md#secrets-in-files) with the password.
 	PasswordFile string `yaml:"password_file"`
 	// Accept clear-text passwords, which canal-python and canal-nodejs send.
 	AllowClearText bool `yaml:"allow_clear_text"`

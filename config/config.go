@@ -29,7 +29,7 @@ type Config struct {
 	// Default: computed.
 	Buffers Bytes `yaml:"buffers" effect:"local"`
 	// What the process does when all its destinations have failed. With `wait`, it
-	// [stays up and unhealthy](deployment.md#keeping-the-process-up), so that commands and the dashboard still work. With
+	// [stays up and unhealthy](../guide/deployment.md), so that commands and the dashboard still work. With
 	// shared state, set `admin.listen` and a token too.
 	// Default: `exit`, or `wait` with `admin.listen`.
 	OnFailure string `yaml:"on_failure" enum:"exit,wait" effect:"local"`

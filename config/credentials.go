@@ -22,7 +22,7 @@ type OAuth struct {
 	ClientID string `yaml:"client_id"`
 	// The client secret.
 	ClientSecret Secret `yaml:"client_secret"`
-	// A [file](deployment.md#secrets-in-files) with the client secret.
+	// A [file](../guide/deployment.md#secrets-in-files) with the client secret.
 	ClientSecretFile string `yaml:"client_secret_file" effect:"local"`
 	// A Pulsar key file instead: JSON with `client_id`, `client_secret` and optionally `issuer_url`.
 	CredentialsFile string `yaml:"credentials_file" effect:"local"`

@@ -5,7 +5,7 @@ import "slices"
 // Destination is one source and its change stream.
 type Destination struct {
 	// Letters, digits, `-` and `_`. It identifies cursors, producers and metrics; see
-	// [Renamed pipelines](delivery.md#renamed-pipelines). If there are several destinations, each needs one. Give the first
+	// [Renamed pipelines](../guide/failures.md#renamed-pipelines). If there are several destinations, each needs one. Give the first
 	// its default, so that it keeps its cursor.
 	// Default: the URL's database, or `mysql`.
 	Name string `yaml:"name" effect:"rows"`
@@ -18,7 +18,7 @@ type Destination struct {
 	// Position when no cursor is saved: `earliest`, `latest`, `gtid:SET`, `FILE:OFFSET` or a time. A purged time is a lost
 	// position. `snapshot` is `latest` plus a snapshot for each sink without a cursor, including sinks added later. Without
 	// this key, only sinks with `mirror` get that snapshot. Keep `snapshot` after the first run, because it also turns on
-	// `snapshot.added_tables`. Under `snapshot`, each broker sink must [say whether it is a mirror](repair.md#two-kinds-of-sink).
+	// `snapshot.added_tables`. Under `snapshot`, each broker sink must [say whether it is a mirror](../guide/mirrors.md#snapshot-or-mirror).
 	Start string `yaml:"start" default:"latest" effect:"tuning"`
 	// With `history`, column names and keys come from the binlog with `binlog_row_metadata=FULL`, otherwise from the
 	// schema history, which is checked against the binlog. `log` uses only the binlog and keeps no history.
@@ -40,7 +40,7 @@ type Destination struct {
 	Snapshot Snapshot `yaml:"snapshot"`
 
 	// When the saved position is not in the binlog: `stop`, or apply the
-	// [recovery choice](delivery.md#answering-lost-positions) `earliest`, `latest` or `snapshot`.
+	// [recovery choice](../guide/failures.md#the-binlog-was-purged) `earliest`, `latest` or `snapshot`.
 	OnLostPosition string `yaml:"on_lost_position" enum:"stop,earliest,latest,snapshot" default:"stop" effect:"tuning"`
 	// When a change that may affect a captured table is logged as SQL: `stop`, or `skip` it, including the result of
 	// `CREATE TABLE ... SELECT`.
@@ -48,7 +48,7 @@ type Destination struct {
 	// When a table's definition is lost or unsupported: `stop`, or `skip` its rows.
 	OnTableError string `yaml:"on_table_error" enum:"stop,skip" default:"stop" effect:"tuning"`
 
-	// [Columns that no sink, client or snapshot gets](rules.md#destination-columns). All matching entries apply.
+	// [Columns that no sink, client or snapshot gets](../guide/rules.md#columns-hidden-from-all-sinks). All matching entries apply.
 	Columns []ColumnSelection `yaml:"columns" effect:"rows"`
 	// The least time between two reads of the live binlog, so that the brokers get batches. Under load, it adds half
 	// of that to the latency. A change after a quiet period, a backlog, a large transaction and a snapshot do not
@@ -118,7 +118,7 @@ type Snapshot struct {
 	MaxPending Bytes `yaml:"max_pending" effect:"tuning"`
 	// Concurrent queries, 1 to 32, each with one connection. With 1, rows arrive in table and key order.
 	Workers int `yaml:"workers" default:"2" effect:"tuning"`
-	// Snapshot the [tables that you add](snapshots.md#added-tables) to the destination or a sink.
+	// Snapshot the [tables that you add](../guide/snapshots.md#re-send-one-table) to the destination or a sink.
 	// Default: true under `start: snapshot`.
 	AddedTables bool `yaml:"added_tables" effect:"tuning" empty:"error"` // for the default, see [Destination.LoadsAddedTables]
 
@@ -129,7 +129,7 @@ type Snapshot struct {
 type Source struct {
 	// A connection URL, instead of `address`.
 	URL Secret `yaml:"url"` // resolving moves its parts to the other fields
-	// `host:port`, a Unix socket path or a URL. A list is a [failover group](source.md#source-failover); a first start
+	// `host:port`, a Unix socket path or a URL. A list is a [failover group](../guide/failover.md#follow-a-failover); a first start
 	// takes the first that answers.
 	// Required without a URL.
 	Address Strings `yaml:"address"`
@@ -139,15 +139,15 @@ type Source struct {
 	User string `yaml:"user"`
 	// The password.
 	Password Secret `yaml:"password"`
-	// A [file](deployment.md#secrets-in-files) with the password.
+	// A [file](../guide/deployment.md#secrets-in-files) with the password.
 	PasswordFile string `yaml:"password_file" effect:"local"`
 	// Log in to Amazon RDS with [IAM](#aws-iam). Requires `tls`.
 	// Default: off.
 	AWSIAM *AWSIAM `yaml:"aws_iam"`
-	// `false` turns [encryption](source.md#encryption) off. `true` or a [section](#tls) requires it.
+	// `false` turns [encryption](../guide/mysql.md#encryption) off. `true` or a [section](#tls) requires it.
 	// Default: unverified, if the server offers it.
 	TLS *TLS `yaml:"tls" accepts:"bool" empty:"error"`
-	// The [replica ID](source.md#replica-id). It must be unique among the source's replicas, including other
+	// The [replica ID](../guide/mysql.md#replica-id). It must be unique among the source's replicas, including other
 	// destinations.
 	// Default: derived.
 	ServerID uint32 `yaml:"server_id" effect:"local"`
@@ -160,10 +160,10 @@ type Source struct {
 	// Default: `256MiB`, or less with `memory`.
 	MaxEvent Bytes `yaml:"max_event" effect:"local"`
 
-	// Publish a transaction only [after its commit](source.md#waiting-for-commits): `always`, `never`, or with `auto` on a
+	// Publish a transaction only [after its commit](../guide/failover.md#waiting-for-commits): `always`, `never`, or with `auto` on a
 	// semi-synchronous server.
 	WaitForCommit string `yaml:"wait_for_commit" enum:"auto,always,never" default:"auto" effect:"local"`
-	// [Patterns](#table-patterns) of captured tables that are written on a [filtered replica](source.md#replicas)
+	// [Patterns](#table-patterns) of captured tables that are written on a [filtered replica](../guide/failover.md#replicas)
 	// itself, so that its filters may exclude them.
 	// Default: none.
 	LocalTables []string `yaml:"local_tables"`

@@ -9,7 +9,7 @@ type Meta struct {
 	// Keep state in ZooKeeper instead. Nodes with the same configuration share the destinations; each has one owner.
 	// Default: off.
 	ZooKeeper *MetaZooKeeper `yaml:"zookeeper"`
-	// Keep state in [MySQL tables](deployment.md#state-in-mysql) instead. Nodes need no volume, and share the
+	// Keep state in [MySQL tables](../guide/deployment.md#state-in-mysql) instead. Nodes need no volume, and share the
 	// destinations. A URL can replace the section.
 	// Default: off.
 	MySQL *MetaMySQL `yaml:"mysql"`
@@ -41,7 +41,7 @@ type MetaZooKeeper struct {
 	Weight *int `yaml:"weight" default:"1"`
 	// How long membership must be stable before a running destination moves.
 	RebalanceDelay Duration `yaml:"rebalance_delay" default:"10s"`
-	// Digest authentication, which [closes the state](deployment.md#closing-zookeeper-state) to other users. SASL is not
+	// Digest authentication, which [closes the state](../guide/deployment.md#closing-zookeeper-state) to other users. SASL is not
 	// supported. `false` leaves it open to every ZooKeeper client.
 	// Required.
 	Auth *ZooKeeperAuth `yaml:"auth" accepts:"bool" empty:"error"`
@@ -60,6 +60,6 @@ type ZooKeeperAuth struct {
 	User string `yaml:"user"`
 	// The password.
 	Password Secret `yaml:"password"`
-	// A [file](deployment.md#secrets-in-files) with the password.
+	// A [file](../guide/deployment.md#secrets-in-files) with the password.
 	PasswordFile string `yaml:"password_file"`
 }

@@ -21,12 +21,12 @@ type MetaMySQL struct {
 	User string `yaml:"user"`
 	// The password.
 	Password Secret `yaml:"password"`
-	// A [file](deployment.md#secrets-in-files) with the password.
+	// A [file](../guide/deployment.md#secrets-in-files) with the password.
 	PasswordFile string `yaml:"password_file"`
 	// Log in to Amazon RDS with [IAM](#aws-iam). Requires `tls`.
 	// Default: off.
 	AWSIAM *AWSIAM `yaml:"aws_iam"`
-	// `false` turns [encryption](source.md#encryption) off. `true` or a [section](#tls) requires it.
+	// `false` turns [encryption](../guide/mysql.md#encryption) off. `true` or a [section](#tls) requires it.
 	// Default: unverified, if the server offers it.
 	TLS *TLS `yaml:"tls" accepts:"bool" empty:"error"`
 	// Created if it is missing. Deployments can share it.

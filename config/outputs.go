@@ -2,14 +2,14 @@ package config
 
 // Kafka is the cluster of a Kafka sink.
 type Kafka struct {
-	// Bootstrap servers. A start needs one of them, and then [learns the others](brokers.md#when-a-kafka-broker-is-down).
+	// Bootstrap servers. A start needs one of them, and then [learns the others](../guide/kafka.md#when-a-broker-is-down).
 	// Required.
 	Brokers Strings `yaml:"brokers" effect:"messages"`
 	// The client ID of all the sink's connections. Brokers use it in their logs and to select a
 	// [quota](../guide/operating.md#limit-a-sinks-rate).
 	// Default: `binlogmq`.
 	ClientID string `yaml:"client_id" effect:"tuning"` // empty means the default, so that stored digests keep their values
-	// The [delivery mode](../guide/brokers.md#delivery-modes). Even at least once, the producer is idempotent with
+	// The [delivery mode](../guide/kafka.md#delivery-modes). Even at least once, the producer is idempotent with
 	// `acks=all`, and duplicates keep their sequence.
 	Delivery string `yaml:"delivery" enum:"sequenced,transactional,at_least_once" default:"sequenced" effect:"messages"`
 	// Batch compression. If you omit it, a [message that is too large](#large-messages) for its topic gets `gzip`.
@@ -54,9 +54,9 @@ type SASL struct {
 	User string `yaml:"user"`
 	// The password.
 	Password Secret `yaml:"password"`
-	// A [file](deployment.md#secrets-in-files) with the password.
+	// A [file](../guide/deployment.md#secrets-in-files) with the password.
 	PasswordFile string `yaml:"password_file" effect:"local"`
-	// A [file](deployment.md#secrets-in-files) with a token.
+	// A [file](../guide/deployment.md#secrets-in-files) with a token.
 	TokenFile string `yaml:"token_file" effect:"local"`
 	// Get tokens from an [OAuth server](#oauth).
 	// Default: off.
@@ -73,16 +73,16 @@ type KafkaTopics struct {
 	// If a topic in use is deleted, recreate it and continue with a warning.
 	// Default: `false`; true with `mirror`.
 	Recreate bool `yaml:"recreate"`
-	// Partitions of a new topic; 0 uses the broker's default. A mirror uses [added partitions](brokers.md#kafka-topics)
+	// Partitions of a new topic; 0 uses the broker's default. A mirror uses [added partitions](../guide/kafka.md#topics)
 	// only in topics that have this count.
 	// Default: `0`.
 	Partitions int32 `yaml:"partitions"`
-	// Replicas of a new topic. 0 uses the broker's default, or [up to three](brokers.md#kafka-topics) if that is one.
+	// Replicas of a new topic. 0 uses the broker's default, or [up to three](../guide/kafka.md#topics) if that is one.
 	// Default: `0`.
 	ReplicationFactor int16 `yaml:"replication_factor"`
-	// Settings of a new topic, such as `min.insync.replicas`. They override [those of a mirror](brokers.md#kafka-topics).
+	// Settings of a new topic, such as `min.insync.replicas`. They override [those of a mirror](../guide/kafka.md#topics).
 	Configs map[string]string `yaml:"configs"`
-	// [Other settings for some topics](brokers.md#topic-groups). The first matching entry applies.
+	// [Other settings for some topics](../guide/kafka.md#topic-groups). The first matching entry applies.
 	Groups []KafkaTopicGroup `yaml:"groups" json:",omitzero"`
 }
 
@@ -107,11 +107,11 @@ type Pulsar struct {
 	// Required.
 	URL string `yaml:"url" effect:"messages"`
 	// `http://host:port` of the admin service, for creating partitioned topics and reading policies.
-	// List several as `http://a:8080,b:8080`, so that [one may fail](brokers.md#when-a-pulsar-broker-is-down).
+	// List several as `http://a:8080,b:8080`, so that [one may fail](../guide/pulsar.md#when-a-broker-is-down).
 	AdminURL string `yaml:"admin_url" effect:"tuning"`
 	// The authentication token.
 	Token Secret `yaml:"token" effect:"tuning"`
-	// A [file](deployment.md#secrets-in-files) with a token.
+	// A [file](../guide/deployment.md#secrets-in-files) with a token.
 	TokenFile string `yaml:"token_file" effect:"local"`
 	// Get tokens from an [OAuth server](#oauth).
 	// Default: off.
@@ -146,10 +146,10 @@ type Pulsar struct {
 	// table, the default is `public/default`.
 	// Default: namespace of `topic`.
 	MarkerNamespace string `yaml:"marker_namespace" effect:"messages"`
-	// The [Pulsar schema](brokers.md#schemas) of the messages. `json` needs `codec: flat`. Pulsar IO sinks need
+	// The [Pulsar schema](../guide/pulsar.md#schemas) of the messages. `json` needs `codec: flat`. Pulsar IO sinks need
 	// `key_value`, which changes keys. `init` writes `json` or `string`.
 	Schema string `yaml:"schema" enum:"bytes,string,json,key_value" default:"bytes" effect:"rows"`
-	// [Keep recent messages](brokers.md#retention) for consumers that subscribe later. Set it to `false` only if a
+	// [Keep recent messages](../guide/pulsar.md#retention) for consumers that subscribe later. Set it to `false` only if a
 	// retention or an existing subscription keeps them.
 	// Default: on.
 	Hold *PulsarHold `yaml:"hold" effect:"tuning" accepts:"bool" empty:"error"` // nil means the defaults, so that stored digests keep their values
@@ -165,7 +165,7 @@ type PulsarHold struct {
 	// How long a message is held.
 	Time Duration `yaml:"time" default:"24h"`
 	// The most that each partition holds. The oldest messages are released first. The default does not limit a
-	// [snapshot that nobody has subscribed to](brokers.md#retention).
+	// [snapshot that nobody has subscribed to](../guide/pulsar.md#retention).
 	Bytes Bytes `yaml:"bytes" default:"1GiB"`
 }
 
@@ -173,14 +173,14 @@ type PulsarHold struct {
 type PulsarTopics struct {
 	// Create missing topics.
 	Create *bool `yaml:"create" default:"true"`
-	// Partitions of a new topic. A mirror uses [added partitions](brokers.md#kafka-topics) only in topics that have
+	// Partitions of a new topic. A mirror uses [added partitions](../guide/kafka.md#topics) only in topics that have
 	// this count.
 	Partitions int32 `yaml:"partitions" default:"1"`
 	// Give each topic a compaction threshold of 64 MiB, unless it has its own, and compact it before it fills a
-	// [backlog quota](brokers.md#backlog-quotas). Needs `admin_url` and topic policies.
+	// [backlog quota](../guide/pulsar.md#backlog-quotas). Needs `admin_url` and topic policies.
 	// Default: `false`; true with `mirror`.
 	Compact bool `yaml:"compact"`
-	// [Other partition counts for some topics](brokers.md#topic-groups). The first matching entry applies.
+	// [Other partition counts for some topics](../guide/kafka.md#topic-groups). The first matching entry applies.
 	Groups []PulsarTopicGroup `yaml:"groups" json:",omitzero"`
 }
 

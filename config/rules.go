@@ -26,14 +26,14 @@ type ColumnRule struct {
 	Hash []string `yaml:"hash"`
 	// Maximum lengths in characters or bytes, such as `{bio: 100}`.
 	Truncate map[string]int `yaml:"truncate"`
-	// [Published names](rules.md#published-names), such as `{created: created_at}`.
+	// [Published names](../guide/rules.md#rename-or-compute-a-column), such as `{created: created_at}`.
 	Rename map[string]string `yaml:"rename" json:",omitzero"`
-	// [Columns to add or replace](rules.md#computed-columns), each with a CEL expression, such as `{cents: "int(total * 100)"}`.
+	// [Columns to add or replace](../guide/rules.md#rename-or-compute-a-column), each with a CEL expression, such as `{cents: "int(total * 100)"}`.
 	Compute map[string]string `yaml:"compute" json:",omitzero"`
-	// Publish these computed or [generated columns](rules.md#generated-columns) as they are, although they read a
-	// hidden column. In an [added sink](rules.md#added-sinks), it also accepts columns that the other sinks hide.
+	// Publish these computed or [generated columns](../guide/rules.md#generated-columns) as they are, although they read a
+	// hidden column. In an [added sink](../guide/rules.md#added-sinks), it also accepts columns that the other sinks hide.
 	Keep []string `yaml:"keep" json:",omitzero"`
-	// Allow named columns, or [the table](rules.md#rules-that-match-no-table), to be missing. A misspelled name then
+	// Allow named columns, or [the table](../guide/rules.md#rules-that-match-no-table), to be missing. A misspelled name then
 	// protects nothing.
 	IfExists bool `yaml:"if_exists"`
 	// `false` releases the table from the rules of its other names and of the tables that it was copied from. With
@@ -70,9 +70,9 @@ type ColumnSelection struct {
 	Include []string `yaml:"include"`
 	// Do not capture these columns.
 	Exclude []string `yaml:"exclude"`
-	// Capture these [generated columns](rules.md#generated-columns), although they are computed from a removed column.
+	// Capture these [generated columns](../guide/rules.md#generated-columns), although they are computed from a removed column.
 	Keep []string `yaml:"keep" json:",omitzero"`
-	// Allow named columns, or [the table](rules.md#rules-that-match-no-table), to be missing. A misspelled name then
+	// Allow named columns, or [the table](../guide/rules.md#rules-that-match-no-table), to be missing. A misspelled name then
 	// protects nothing.
 	IfExists bool `yaml:"if_exists"`
 	// `false` releases the table from the rules of its other names and of the tables that it was copied from. With
@@ -122,7 +122,7 @@ type PartitionRule struct {
 	// Used if the table has none of the columns, or all are NULL or empty.
 	Fallback string `yaml:"fallback" enum:"key,table,database"`
 	// The hash function. The default is that of Kafka's Java client. `collation` gives
-	// [equal keys](rules.md#keys-that-differ-only-in-case) one partition. `collation_if_text` does too, and keeps the
+	// [equal keys](../guide/rules.md#keys-that-differ-only-in-case) one partition. `collation_if_text` does too, and keeps the
 	// default for keys without text.
 	Hash string `yaml:"hash" enum:"murmur2,collation,collation_if_text,maxwell,maxwell_murmur3,canal,canal_no_database" default:"murmur2"`
 	// The partition for `by: fixed`.
@@ -148,11 +148,11 @@ type FilterRule struct {
 	// A CEL condition that limits `skip` to the rows that meet it.
 	// Default: all rows.
 	SkipWhere string `yaml:"skip_where" json:",omitzero"`
-	// Ignore a condition for [tables that never had its columns](rules.md#tables-without-the-column), and allow the
+	// Ignore a condition for [tables that never had its columns](../guide/rules.md#conditions), and allow the
 	// table to be missing. A misspelled name then filters nothing.
 	IfExists bool `yaml:"if_exists" json:",omitzero"`
 	// `false` releases the table from the filters of the tables that it was
-	// [copied or renamed from](rules.md#copies-of-excluded-and-filtered-tables). With wildcards, it also covers future tables.
+	// [copied or renamed from](../guide/rules.md#renames-and-copies). With wildcards, it also covers future tables.
 	// Default: `true`.
 	Inherit *bool `yaml:"inherit" json:",omitzero" empty:"error"`
 }

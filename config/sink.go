@@ -54,11 +54,11 @@ type Sink struct {
 	// For tables without a primary key. `unique` uses a unique NOT NULL key. `legacy` uses only a key that the binlog
 	// metadata names. `auto` means `unique` for a sink that has never published; other sinks keep their rule.
 	KeyRule string `yaml:"key_rule" enum:"auto,unique,legacy" default:"auto" effect:"rows"`
-	// `debezium` or `maxwell` reproduces that tool's [topic names and key bytes](compatibility.md#keys-and-topics)
+	// `debezium` or `maxwell` reproduces that tool's [topic names and key bytes](../guide/migrating.md#keys-and-topics)
 	// exactly. `migrate` sets it. Changing it can move keys.
 	Compatibility string `yaml:"compatibility" enum:"none,debezium,maxwell" default:"none" effect:"rows"`
-	// [Name the table in each key](rules.md#tables-that-share-a-topic). Routes have their own setting. The default is
-	// false for maxwell and with `compatibility`. [Sinks that share a topic](rules.md#sinks-that-share-a-topic) need this key.
+	// [Name the table in each key](../guide/rules.md#tables-that-share-a-topic). Routes have their own setting. The default is
+	// false for maxwell and with `compatibility`. [Sinks that share a topic](../guide/rules.md#sinks-that-share-a-topic) need this key.
 	// Default: true if `topic` can merge tables, and messages are flat or have tombstones.
 	UniqueKeys *bool `yaml:"unique_keys" effect:"rows" implied:"false" empty:"error"` // stays nil if omitted; see KeyRoute
 	// When an update changes the key, `split` publishes a delete and an insert. `update` publishes one message under
@@ -67,7 +67,7 @@ type Sink struct {
 	// Follow each delete with a null-valued message, for compacted topics.
 	// Default: `false`; true for debezium and avro envelopes, for delete modes that need it, and with `mirror`, [except for some unwrapped rows](formats.md#unwrapped-rows).
 	Tombstones *bool `yaml:"tombstones" effect:"rows" empty:"error"`
-	// Drop [updates that change nothing that the sink publishes](rules.md#unchanged-rows).
+	// Drop [updates that change nothing that the sink publishes](../guide/rules.md#filter-rows).
 	SkipUnchanged bool `yaml:"skip_unchanged" effect:"messages"`
 	// For [large messages](#large-messages): `stop`, send a [`stub`](formats.md#stubs), `split` them into
 	// [parts](formats.md#parts), or with `dead_letter` send a stub and
@@ -91,13 +91,13 @@ type Sink struct {
 	// Limit on unacknowledged messages.
 	Window Bytes `yaml:"window" default:"8MiB" effect:"tuning"`
 
-	// [Column rules](rules.md#column-rules). All matching entries apply.
+	// [Column rules](../guide/rules.md#mask-a-column). All matching entries apply.
 	Columns []ColumnRule `yaml:"columns" effect:"rows"`
-	// [Topics for some tables](rules.md#routes). The first matching entry applies.
+	// [Topics for some tables](../guide/rules.md#choose-topics-and-partitions). The first matching entry applies.
 	Routes []Route `yaml:"routes" effect:"rows"`
-	// [Partitioning rules](rules.md#partitioning). The first matching entry applies.
+	// [Partitioning rules](../guide/rules.md#choose-topics-and-partitions). The first matching entry applies.
 	Partitioning []PartitionRule `yaml:"partitioning" effect:"rows"`
-	// [Row and operation filters](rules.md#filters). All matching entries apply.
+	// [Row and operation filters](../guide/rules.md#filter-rows). All matching entries apply.
 	Filters []FilterRule `yaml:"filters" effect:"rows"`
 	// [Outbox tables](formats.md#outbox). The first matching entry applies.
 	Outbox []Outbox `yaml:"outbox" effect:"messages"`
@@ -109,14 +109,14 @@ type Sink struct {
 	// and a change log does not record them as drift.
 	AllowPartialRows bool `yaml:"allow_partial_rows" effect:"messages"`
 
-	// Let a first start publish its snapshot to [topics that have another tool's messages](delivery.md#used-topics).
+	// Let a first start publish its snapshot to [topics that have another tool's messages](../guide/failures.md#used-topics).
 	AllowUsedTopics bool `yaml:"allow_used_topics" effect:"tuning"`
 
-	// [Repair the topics automatically](repair.md).
+	// [Repair the topics automatically](../guide/mirrors.md).
 	// Default: on with `mirror`.
 	AutoRepair *AutoRepair `yaml:"auto_repair" effect:"tuning" accepts:"bool" empty:"error"`
-	// `true` [keeps every selected row in its topic](../guide/mirrors.md), and changes [several defaults](repair.md#mirrors).
-	// `false` gives a change log. Under `start: snapshot`, a Kafka or Pulsar sink [needs this key](repair.md#two-kinds-of-sink).
+	// `true` [keeps every selected row in its topic](../guide/mirrors.md), and changes [several defaults](../guide/mirrors.md#turn-on-a-mirror).
+	// `false` gives a change log. Under `start: snapshot`, a Kafka or Pulsar sink [needs this key](../guide/mirrors.md#snapshot-or-mirror).
 	Mirror bool `yaml:"mirror" effect:"rows"` // for a change log under StartSnapshot, set DisableAutoRepair
 	// The time within which the [messages of a deleted row](../guide/erasure.md) leave a mirror's topic. `0` means no
 	// deadline.

@@ -102,7 +102,7 @@ func (u *update) startWarning() string {
 		stillLoads := u.next.LoadsAddedTables(s) || factory.Fills(s)
 		if old != nil && u.old.LoadsAddedTables(old) && !stillLoads {
 			return errcode.Join("removing start: snapshot from pipeline "+u.next.Name+" ends the loads of added tables",
-				"to keep them, restore the line; docs/guide/growing.md shows how to add a sink without a snapshot")
+				"to keep them, restore the line; docs/guide/operating.md shows how to add a sink without a snapshot")
 		}
 	}
 	return ""

@@ -85,6 +85,6 @@ func TestGuessesInRealSchemas(t *testing.T) {
 	}
 	t.Logf("%d tables are changed, and %d of them held back; 1.0 changed %d", changed, held, before)
 	if changed == 0 || changed > 24 || held > 3 {
-		t.Error("the guesses have changed; update this test and docs/reference/rules.md")
+		t.Error("the guesses have changed; update this test and docs/guide/rules.md")
 	}
 }

@@ -1,5 +1,5 @@
 # Prometheus alert rules. Scrape every node, in a job with "binlogmq" in its name.
-# docs/guide/runbook.md says what to do when a destination or sink has stopped.
+# docs/guide/failures.md says what to do when a destination or sink has stopped.
 #
 # The nodes of one deployment are the targets whose labels differ only in instance and pod. So the rules
 # name the labels to drop or ignore. A list of those to keep would lose the labels that route an alert,

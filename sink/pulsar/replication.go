@@ -15,9 +15,9 @@ const (
 	// A replicator acknowledges even the messages that it need not send only once its producer
 	// has connected, and the sink's Exclusive producer (I8: one writer) refuses that.
 	remoteBacklog    = "the sink refuses replicators, so a cluster that replicates back builds an endless replication backlog"
-	remoteBacklogFix = "replicate the sink's topics one way only; see docs/reference/brokers.md#geo-replication"
+	remoteBacklogFix = "replicate the sink's topics one way only; see docs/guide/pulsar.md#geo-replication"
 
-	replicationFix = "let the sink read the topic's statistics at admin_url, or replicate one way; see docs/reference/brokers.md#geo-replication"
+	replicationFix = "let the sink read the topic's statistics at admin_url, or replicate one way; see docs/guide/pulsar.md#geo-replication"
 )
 
 // hasInboundReplicator reports whether another cluster's replicator is a producer of the partition.

@@ -56,7 +56,7 @@ func TestFiltersAsCanal(t *testing.T) {
 	}
 }
 
-// otherVerdicts are the filters that let tables through here which Canal 1.1.7 keeps back, as docs/reference/compatibility.md says.
+// otherVerdicts are the filters that let tables through here which Canal 1.1.7 keeps back, as docs/guide/migrating.md says.
 var otherVerdicts = map[string]struct{}{
 	` shop\.item , canal\.test1 `: {}, // blanks around a comma
 	// Commas within an expression, at which later ones than 1.1.7 do not part it.

@@ -173,7 +173,7 @@ var canalCorners = []string{
 	"ALTER TABLE made RENAME AS made2", "ALTER TABLE made2 RENAME made", "RENAME TABLE made TO made3", "TRUNCATE made3", "DROP TABLE `made3` /* generated */",
 }
 
-// difference is one between the entries of Canal and ours that docs/reference/compatibility.md explains.
+// difference is one between the entries of Canal and ours that docs/guide/migrating.md explains.
 type difference struct {
 	name    string
 	where   *regexp.Regexp // attributes
@@ -245,7 +245,7 @@ var canalDifferences = []difference{
 	}},
 }
 
-// comparable leaves out entries that only one of the two has, by the rules of docs/reference/compatibility.md, and statements of others
+// comparable leaves out entries that only one of the two has, by the rules of docs/guide/migrating.md, and statements of others
 // than this test in databases of their own, some of which Canal passes on as it cannot read them.
 func comparable(entries []map[string]string, schema string, begins bool) (out []map[string]string) {
 	open := false // a row change has come since the last end
@@ -284,7 +284,7 @@ func comparable(entries []map[string]string, schema string, begins bool) (out []
 
 // TestSameEntriesAsCanal compares what Canal's client receives from our server and from a Canal on the
 // same binlog. Every attribute of each row change, statement and transaction end must match, except as
-// listed in docs/reference/compatibility.md.
+// listed in docs/guide/migrating.md.
 func TestSameEntriesAsCanal(t *testing.T) {
 	testenv.FullOnly(t)
 	for _, kind := range []string{"mysql84", "mariadb"} {

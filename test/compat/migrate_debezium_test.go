@@ -103,7 +103,7 @@ func connectorCases(t *testing.T, k *testenv.KafkaCluster, plain, withGTIDs *tes
 
 // TestMigratedDebezium gives the same connector files to Debezium and to binlogmq
 // migrate. Topics, order, keys, values and the transforms' headers must be equal,
-// except for the differences that docs/reference/compatibility.md lists.
+// except for the differences that docs/guide/migrating.md lists.
 func TestMigratedDebezium(t *testing.T) {
 	testenv.FullOnly(t)
 	k, plain, withGTIDs := testenv.Kafka(t), testenv.NewMySQL(t, "mysql"), testenv.NewMySQL(t, "mysql84")

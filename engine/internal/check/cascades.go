@@ -68,7 +68,7 @@ func (c *sinkCheck) cascades(ctx context.Context) {
 	unserved := p.unserved()
 	for _, reason := range slices.Sorted(maps.Keys(unserved)) {
 		c.warn(fmt.Sprintf("cascades need full comparisons, because %s: foreign keys %s", reason, listNames(unserved[reason])),
-			"publish these columns and the tables in between unchanged, or allow for the cascades in auto_repair.max_deletes; see docs/reference/repair.md")
+			"publish these columns and the tables in between unchanged, or allow for the cascades in auto_repair.max_deletes; see docs/guide/mirrors.md")
 	}
 }
 

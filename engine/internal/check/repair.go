@@ -142,7 +142,7 @@ func (c *sinkCheck) retention(ctx context.Context, topics []string) (expiring []
 	}
 	if len(unknown) > 0 {
 		c.warnRepair("misses the keys that retention removes from topics that are not known to be compacted: "+listNames(unknown),
-			"compact the topics"+compactionSetting(c.sink)+", or keep their messages forever; see docs/reference/repair.md")
+			"compact the topics"+compactionSetting(c.sink)+", or keep their messages forever; see docs/guide/mirrors.md")
 	}
 	return expiring
 }

@@ -3,7 +3,7 @@ package errcode
 // Codes for binlog content that cannot be published.
 var (
 	BinlogStatementFormat = define("BINLOG_STATEMENT_FORMAT", NeverReadable,
-		"A session logged DML as a statement, which [may write a captured table](source.md#statement-format-sessions). The binlog does not contain the changed rows.",
+		"A session logged DML as a statement, which [may write a captured table](../guide/mysql.md#statement-format-sessions). The binlog does not contain the changed rows.",
 		"If the message has a `GRANT`, run it and retry. Otherwise set `binlog_format=ROW` in that client, and run `binlogmq recover --choice skip`.")
 	BinlogRollbackAmbiguous = define("BINLOG_ROLLBACK_AMBIGUOUS", NeverReadable,
 		"The binlog contains rolled-back changes to a table that is not known to be transactional. The changes may have persisted.",
@@ -13,7 +13,7 @@ var (
 		"Create and drop temporary tables outside large transactions: they make the server log rolled-back rows. Then run `binlogmq recover --choice skip`.")
 	BinlogTransactionIncomplete = define("BINLOG_TRANSACTION_INCOMPLETE", NeverReadable,
 		"A partly published transaction has no commit. The source lost its end in a crash, or logged `XA PREPARE` without `XA START`.",
-		"[Move past the transaction](delivery.md#moving-past-a-transaction).")
+		"[Move past the transaction](../guide/failures.md#moving-past-a-transaction).")
 	BinlogIncident = define("BINLOG_INCIDENT", NeverReadable,
 		"The source logged an incident: changes are missing from its binlog.",
 		"Run `binlogmq recover --choice skip`.")
@@ -28,11 +28,11 @@ var (
 		"Set `binlog_row_image=FULL` on the source. Then run `binlogmq recover --choice skip`.")
 	BinlogXAPurged = define("BINLOG_XA_PURGED", NeverReadable,
 		"An XA transaction committed after the source purged the binlog file that contains its rows.",
-		"Keep binlogs for longer than transactions stay prepared. Then [move past the transaction](delivery.md#moving-past-a-transaction).")
+		"Keep binlogs for longer than transactions stay prepared. Then [move past the transaction](../guide/failures.md#moving-past-a-transaction).")
 	BinlogXALimit = define("BINLOG_XA_LIMIT", OnlyDelays,
 		"Too many XA transactions are prepared but neither committed nor rolled back.",
 		"Run `XA RECOVER` on the source, and commit or roll back the abandoned transactions.")
 	BinlogXASkip = define("BINLOG_XA_SKIP", NeverReadable,
 		"`cursor skip` names a part of an XA transaction. That cannot be skipped by GTID.",
-		"[Move past the transaction](delivery.md#moving-past-a-transaction).")
+		"[Move past the transaction](../guide/failures.md#moving-past-a-transaction).")
 )

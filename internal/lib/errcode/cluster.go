@@ -7,7 +7,7 @@ var (
 		"Check that node, and its `admin.advertise`. All nodes need the same token. A node that has crashed leaves the cluster when its lease times out.")
 	ClusterNodeNotReloaded = defineStandard("CLUSTER_NODE_NOT_RELOADED", OnlyDelays,
 		"The contacted node has applied its file, but another running node still has other pipeline settings.",
-		"Give it the same file, and there run: `binlogmq reload`. See [Reloading a cluster](deployment.md#reloading-a-cluster).")
+		"Give it the same file, and there run: `binlogmq reload`. See [Reloading a cluster](../guide/deployment.md#reloading-a-cluster).")
 	ClusterResultUnknown = defineStandard("CLUSTER_RESULT_UNKNOWN", OnlyDelays,
 		"A change was sent to another node, but no answer came back. It is not sent again.",
 		"See `binlogmq status` before you repeat it. The change may have taken effect.")

@@ -30,6 +30,6 @@ var (
 		"The process at `admin.listen` uses other saved state than the command's configuration names, so it belongs to another deployment.",
 		"Pass that process's configuration with `-c`, or give this one another `admin.listen`.")
 	ControlConfigOutdated = defineStandard("CONTROL_CONFIG_OUTDATED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"This node's file is [outdated](deployment.md#outdated-nodes). Taking over would undo a change, such as a new mask.",
+		"This node's file is [outdated](../guide/deployment.md#outdated-nodes). Taking over would undo a change, such as a new mask.",
 		"Update its configuration file; to return to the older settings, run: `binlogmq reload --force`.")
 )

@@ -10,7 +10,7 @@ var (
 		"Fix the cause that the message names. The next run resumes where this one ended.")
 	EngineReaderStuck = define("ENGINE_READER_STUCK", OnlyDelays,
 		"A binlog reader has made no progress for a minute, without a known cause.",
-		"Follow the [runbook](../guide/runbook.md#stuck-reader-or-sink).")
+		"Follow the [runbook](../guide/failures.md#stuck-reader-or-sink).")
 	EngineListen = define("ENGINE_LISTEN", OnlyDelays,
 		"The address in `admin.listen` or `canal.listen` is in use or does not belong to this host.",
 		"Choose another address, or stop the process that uses it.")
@@ -23,10 +23,10 @@ var (
 		"Add one of the two lines in the message, and run `binlogmq reload`. The first keeps the messages as they are. The second changes them, and new keys do not replace the earlier ones in a compacted topic.")
 	EngineFailoverAmbiguous = defineStandard("ENGINE_FAILOVER_AMBIGUOUS", KindEpoch,
 		"The source server changed, and binlogmq cannot determine which changes after the saved position are already published.",
-		"Run against the previous server until a graceful shutdown. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
+		"Run against the previous server until a graceful shutdown. Otherwise [reset the sink](../guide/failures.md#reset-a-sink) with `binlogmq recover`.")
 	EngineReplayImpossible = define("ENGINE_REPLAY_IMPOSSIBLE", KindEpoch,
 		"The output settings changed after an unclean shutdown, and the unacknowledged messages cannot be reproduced.",
-		"Run the previous version and configuration until a graceful shutdown. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
+		"Run the previous version and configuration until a graceful shutdown. Otherwise [reset the sink](../guide/failures.md#reset-a-sink) with `binlogmq recover`.")
 	EngineReplayIncomplete = defineStandard("ENGINE_REPLAY_INCOMPLETE", KindEpoch,
 		"The replay with the previous output settings ended before the broker confirmed everything.",
 		"Check the broker. Then run `binlogmq recover --choice retry`. The replay resumes.")

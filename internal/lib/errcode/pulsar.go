@@ -37,10 +37,10 @@ var (
 		"Publish to another topic, or delete this one.")
 	PulsarFenced = define("PULSAR_PRODUCER_FENCED", KindConflict,
 		"Another producer holds the topic. The sink needs exclusive access and retries.",
-		"A stale connection expires within a minute. Otherwise, stop the other producer or publish to another topic. For another cluster's replicator, see [geo-replication](brokers.md#geo-replication).")
+		"A stale connection expires within a minute. Otherwise, stop the other producer or publish to another topic. For another cluster's replicator, see [geo-replication](../guide/pulsar.md#geo-replication).")
 	PulsarBacklogQuota = define("PULSAR_BACKLOG_QUOTA", OnlyDelays,
 		"The topic's backlog quota is full, or nearly full of uncompacted messages. The sink retries.",
-		"Let consumers catch up, or run `pulsar-admin namespaces set-backlog-quota`. If the backlog is that of `__compaction`, never clear it, but [compact the topic](brokers.md#backlog-quotas).")
+		"Let consumers catch up, or run `pulsar-admin namespaces set-backlog-quota`. If the backlog is that of `__compaction`, never clear it, but [compact the topic](../guide/pulsar.md#backlog-quotas).")
 	PulsarCompactedTopic = define("PULSAR_COMPACTED_TOPIC", OnlyDelays,
 		"A topic with a compaction threshold receives DDL statements, dead letters, split messages or rows of a table without a key, which compacted reads would miss. Or it receives compressed batches, which the broker cannot compact.",
 		"Set the topic's compaction threshold to 0, use another topic, or give the table a primary key. For a table without a key, `binlogmq check` prints the commands. For batches, turn off `compression` or `batching`.")
@@ -64,7 +64,7 @@ var (
 		"Use UTF-8 keys and headers, increasing sequences, and at most 1024 messages per row change.")
 	PulsarReadFailed = define("PULSAR_READ_FAILED", KindEpoch,
 		"The sink cannot read a topic to find out which messages are stored, or the read is slow. The sink retries.",
-		"Grant the consume permission and allow one more Exclusive subscription. After a timeout, look for an unreadable ledger or another producer's open transaction. If the data is lost, [reset the sink](delivery.md#starting-a-new-epoch).")
+		"Grant the consume permission and allow one more Exclusive subscription. After a timeout, look for an unreadable ledger or another producer's open transaction. If the data is lost, [reset the sink](../guide/failures.md#reset-a-sink).")
 	PulsarDeliveryUnknown = define("PULSAR_DELIVERY_UNKNOWN", KindEpoch,
 		"Messages may have been in flight, and the broker has since dropped both the topic's messages and its deduplication state.",
 		"Continue with `binlogmq recover`, which may duplicate messages after the saved position. To prevent this, set a retention longer than your longest outage.")
@@ -76,7 +76,7 @@ var (
 		"Raise the topic's `maxMessageSize`, then publish to another topic or under another `deployment`.")
 	PulsarStateCorrupt = define("PULSAR_STATE_CORRUPT", KindEpoch,
 		"The sink state in the saved position is corrupt, or a newer version wrote it.",
-		"Restore the saved position from a backup. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
+		"Restore the saved position from a backup. Otherwise [reset the sink](../guide/failures.md#reset-a-sink) with `binlogmq recover`.")
 	PulsarCheckpointFailed = defineStandard("PULSAR_CHECKPOINT_FAILED", OnlyDelays,
 		"The sink cannot save its state, which it must do before it publishes to an idle partition. It retries.",
 		"Check the state store.")

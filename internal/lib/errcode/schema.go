@@ -10,7 +10,7 @@ var (
 		"Grant SELECT on the table. If it was dropped, exclude it or skip its rows with `binlogmq recover --choice skip`.")
 	SchemaAlteredLater = define("SCHEMA_ALTERED_LATER", RarelyReadable|OnlyDelays,
 		"The rows predate the schema history, or follow a statement that binlogmq cannot parse. A later statement, such as DROP COLUMN or a MODIFY of an ENUM, makes their definition unrecoverable.",
-		"Exclude the table, or run `binlogmq recover --choice skip`. To skip all changes up to the reported statement, [move the position](delivery.md#moving-past-a-transaction) there. `binlog_row_metadata=FULL` prevents this.")
+		"Exclude the table, or run `binlogmq recover --choice skip`. To skip all changes up to the reported statement, [move the position](../guide/failures.md#moving-past-a-transaction) there. `binlog_row_metadata=FULL` prevents this.")
 	SchemaMismatch = define("SCHEMA_MISMATCH", KindContent,
 		"The columns in the binlog differ from the known definition. The account has SELECT on only some columns, or the table was altered with `sql_log_bin=0` or in a skipped transaction.",
 		"Grant SELECT on the whole table. If its current columns match the rows, run `binlogmq recover --choice reload-schema`. Otherwise choose `skip`.")

@@ -10,16 +10,16 @@ var (
 		"Check `source.address`, the firewall and the server.")
 	SourceTLS = define("SOURCE_TLS", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The TLS handshake failed. Or the connection is not encrypted, and the source requires TLS or asks for the password in clear text.",
-		"Enable TLS on the server. Check `ca`, `server_name`, `cert`, `key` and the [server's certificate](source.md#encryption). For old protocols and ciphers, set `allow_legacy`. Attempts [slow down](deployment.md#refused-logins) meanwhile.")
+		"Enable TLS on the server. Check `ca`, `server_name`, `cert`, `key` and the [server's certificate](../guide/mysql.md#encryption). For old protocols and ciphers, set `allow_legacy`. Attempts [slow down](../guide/failures.md#refused-logins) meanwhile.")
 	SourceLoginFailed = define("SOURCE_LOGIN_FAILED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The source rejected the login.",
-		"Correct the user, the password or the account's host. An account with `REQUIRE SSL` also needs [TLS](source.md#encryption). Attempts [slow down](deployment.md#refused-logins) meanwhile.")
+		"Correct the user, the password or the account's host. An account with `REQUIRE SSL` also needs [TLS](../guide/mysql.md#encryption). Attempts [slow down](../guide/failures.md#refused-logins) meanwhile.")
 	SourceConnectionLimit = define("SOURCE_CONNECTION_LIMIT", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"The server or the account allows too few [connections](snapshots.md#connections). binlogmq keeps retrying.",
+		"The server or the account allows too few [connections](../guide/snapshots.md#speed-and-load). binlogmq keeps retrying.",
 		"Raise the account's `MAX_USER_CONNECTIONS` or hourly limits, or the server's `max_user_connections` or `max_connections`.")
 	SourceHostBlocked = define("SOURCE_HOST_BLOCKED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The source blocked this host after too many failed connections.",
-		"Run `FLUSH HOSTS` (from MySQL 8.0: `TRUNCATE TABLE performance_schema.host_cache`). Then end the [pause](deployment.md#refused-logins) with `recover --choice retry`.")
+		"Run `FLUSH HOSTS` (from MySQL 8.0: `TRUNCATE TABLE performance_schema.host_cache`). Then end the [pause](../guide/failures.md#refused-logins) with `recover --choice retry`.")
 	SourcePrivilegeMissing = define("SOURCE_PRIVILEGE_MISSING", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The account lacks a replication privilege, or SELECT on a captured table.",
 		"Run the `GRANT` in the message. Grants on individual columns are not enough.")
@@ -40,13 +40,13 @@ var (
 		"Set `log_replica_updates=ON` (older servers and MariaDB: `log_slave_updates`) and restart the server, or read from its primary. Then take a snapshot.")
 	SourceServerIDConflict = define("SOURCE_SERVER_ID_CONFLICT", KindConflict,
 		"The source or another replica uses the same server ID. If it is a replica, the pipeline is unhealthy, and resumes when that replica has gone.",
-		"If a process runs from a copy of the state, stop one of the two. If a dead one has left its connection, run the `KILL` in the message. Only an unrelated replica needs [another ID](source.md#replica-id).")
+		"If a process runs from a copy of the state, stop one of the two. If a dead one has left its connection, run the `KILL` in the message. Only an unrelated replica needs [another ID](../guide/mysql.md#replica-id).")
 	SourceDumpFailed = define("SOURCE_DUMP_FAILED", OnlyDelays|ConcernsNode,
 		"The source cannot send its binlog.",
 		"See the source's error log; its `server_id` must not be 0, and MariaDB's `binlog_storage_engine` must not be set. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
 	SourceBinlogCorrupt = define("SOURCE_BINLOG_CORRUPT", RarelyReadable,
 		"An event was corrupt on three consecutive reads.",
-		"Read from another replica. Otherwise skip the transaction with `binlogmq recover`, or [move past it](delivery.md#moving-past-a-transaction).")
+		"Read from another replica. Otherwise skip the transaction with `binlogmq recover`, or [move past it](../guide/failures.md#moving-past-a-transaction).")
 	SourceEventTooLarge = define("SOURCE_EVENT_TOO_LARGE", NeedsEdit|OnlyDelays,
 		"A binlog event exceeds `source.max_event`.",
 		"Raise the limit, allow eight times that much memory, and run `binlogmq reload`.")
@@ -57,13 +57,13 @@ var (
 		"The source is a replica whose `replicate-*` filters exclude captured tables. The pipeline runs but is unhealthy.",
 		"If the tables are written on the replica itself, list them in `source.local_tables`. Otherwise remove the filter, restore the tables on the replica and take a snapshot. Or exclude them in `tables`, or read from the primary.")
 	SourceAwaitingPrimary = define("SOURCE_AWAITING_PRIMARY", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"The semi-synchronous primary is lost, so binlogmq [waits for a writable server](source.md#after-a-semi-synchronous-primary).",
+		"The semi-synchronous primary is lost, so binlogmq [waits for a writable server](../guide/failover.md#after-a-semi-synchronous-primary).",
 		"Promote a replica, and list it in `source.address`. To read a replica, which may have uncommitted transactions, run `binlogmq recover --choice continue`.")
 	SourceCommitPending = define("SOURCE_COMMIT_PENDING", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"The source has logged transactions that it has not [committed](source.md#waiting-for-commits), and cannot say where its binlog ends until it has. binlogmq keeps retrying.",
+		"The source has logged transactions that it has not [committed](../guide/failover.md#waiting-for-commits), and cannot say where its binlog ends until it has. binlogmq keeps retrying.",
 		"Bring back a semi-synchronous replica, or promote one that is listed in `source.address`. On a replica without GTIDs, wait for the transaction that it is applying.")
 	SourceCommitsHidden = define("SOURCE_COMMITS_HIDDEN", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"`source.wait_for_commit` is `always`, but the source [cannot show](source.md#waiting-for-commits) which transactions have committed.",
+		"`source.wait_for_commit` is `always`, but the source [cannot show](../guide/failover.md#waiting-for-commits) which transactions have committed.",
 		"Enable GTIDs, or set `binlog_order_commits=ON` on MySQL 5.7 or later. Otherwise set `wait_for_commit: auto`.")
 	SourceDiverged = defineStandard("SOURCE_DIVERGED", KindOtherBinlog,
 		"Another listed server gets transactions that do not reach the one that is read, and lacks some that were published. The pipeline runs but is unhealthy.",
@@ -73,19 +73,19 @@ var (
 		"Run `binlogmq recover --choice snapshot`. If no captured table changed, `--choice earliest` skips nothing else.")
 	SourceBinlogPurged = define("SOURCE_BINLOG_PURGED", KindPurge,
 		"The source purged changes before binlogmq read them.",
-		"Increase binlog retention, and [answer the lost position](delivery.md#answering-lost-positions).")
+		"Increase binlog retention, and [answer the lost position](../guide/failures.md#the-binlog-was-purged).")
 	SourcePositionLost = define("SOURCE_POSITION_LOST", KindOtherBinlog,
 		"The binlog does not contain the saved position: it was reset or restored from a backup, lost transactions, or belongs to another server.",
-		"Follow the [runbook](../guide/runbook.md#restored-or-replaced-source).")
+		"Follow the [runbook](../guide/failures.md#restored-or-replaced-source).")
 	SourceInvalidPosition = define("SOURCE_INVALID_POSITION", KindOtherBinlog,
 		"The requested position is not a transaction end in this server's binlog.",
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")
 	SourceGTIDModeChanged = define("SOURCE_GTID_MODE_CHANGED", OnlyDelays,
 		"The source cannot send unread transactions in its current `gtid_mode`: those without GTIDs while it is `ON`, or those with GTIDs while it is `OFF`.",
-		"Set the [permissive mode](source.md#changing-gtid_mode) in the message, and retry. Keep it until all sinks have caught up. Nothing is lost or repeated.")
+		"Set the [permissive mode](../guide/failover.md#changing-gtid_mode) in the message, and retry. Keep it until all sinks have caught up. Nothing is lost or repeated.")
 	SourceGTIDOutOfOrder = define("SOURCE_GTID_OUT_OF_ORDER", NeverReadable,
 		"MariaDB reused or lowered a GTID sequence number.",
-		"Enable `gtid_strict_mode`. Then [move past the transaction](delivery.md#moving-past-a-transaction).")
+		"Enable `gtid_strict_mode`. Then [move past the transaction](../guide/failures.md#moving-past-a-transaction).")
 	SourceTransactionChanged = define("SOURCE_TRANSACTION_CHANGED", KindOtherBinlog,
 		"After a reconnect, a partly published transaction is missing or different.",
 		"Run `binlogmq recover --choice snapshot`.")
@@ -103,7 +103,7 @@ var (
 		"A snapshot request has an invalid table pattern or names a table that does not exist, or the source rejected its condition.",
 		"Correct the request and start it again. If it was queued, first cancel it with the printed command.")
 	SnapshotConditionNotAllowed = define("SNAPSHOT_CONDITION_NOT_ALLOWED", OnlyDelays,
-		"A condition sent to the admin API uses SQL that is [not permitted](snapshots.md#conditions).",
+		"A condition sent to the admin API uses SQL that is [not permitted](../guide/snapshots.md#conditions).",
 		"Simplify it, or put it in `snapshot.where` in the config file. [`admin.allow_sql_conditions`](configuration.md#top-level) lifts the restriction, at a risk.")
 	SnapshotQueueFull = define("SNAPSHOT_QUEUE_FULL", OnlyDelays,
 		"The pipeline already has 16 queued snapshots.",

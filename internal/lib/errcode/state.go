@@ -24,12 +24,12 @@ var (
 		"Canal left a saved position for this client in ZooKeeper, and binlogmq has none.",
 		"Run `binlogmq cursor import-canal`, or delete the named node to start as a new client.")
 	StatePredecessor = define("STATE_PREDECESSOR", KindNoCursor,
-		"A pipeline without saved positions has found a [predecessor](delivery.md#renamed-pipelines). Usually `deployment` or the pipeline's name has changed. A default name changes with the database in the source's URL.",
+		"A pipeline without saved positions has found a [predecessor](../guide/failures.md#renamed-pipelines). Usually `deployment` or the pipeline's name has changed. A default name changes with the database in the source's URL.",
 		"Add the lines in the message, which restore the names, or run `binlogmq recover --choice take-over`. For a separate pipeline, choose `start-new`.")
 	StateRolledBack = defineStandard("STATE_ROLLED_BACK", KindEpoch,
 		"The state database has lost committed writes, after a lossy failover or a restore.",
-		"Point `meta.mysql` at the newest state. If no server has it, [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
+		"Point `meta.mysql` at the newest state. If no server has it, [reset the sink](../guide/failures.md#reset-a-sink) with `binlogmq recover`.")
 	StateInconsistent = defineStandard("STATE_INCONSISTENT", KindEpoch,
 		"A saved position is older than the snapshot state, usually because it was restored alone.",
-		"Restore the whole state from the same backup. Otherwise [reset the sink](delivery.md#starting-a-new-epoch) with `binlogmq recover`.")
+		"Restore the whole state from the same backup. Otherwise [reset the sink](../guide/failures.md#reset-a-sink) with `binlogmq recover`.")
 )

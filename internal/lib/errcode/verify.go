@@ -4,7 +4,7 @@ package errcode
 var (
 	MirrorTopicSettings = define("MIRROR_TOPIC_SETTINGS", OnlyDelays,
 		"Existing topics of a mirror lack settings that it gives its new ones, such as compaction. This is a warning, and the sink keeps running.",
-		"Run the [commands](repair.md#topics-with-a-past) that `check`, `reload` and `status` print.")
+		"Run the [commands](../guide/mirrors.md#existing-topics) that `check`, `reload` and `status` print.")
 	VerifyNotComparable = define("VERIFY_NOT_COMPARABLE", OnlyDelays,
 		"The topic does not hold the state of the table's rows: they have no unique message key, they are outbox events, or the sink drops some changes.",
 		"Leave the table or sink out with `--tables` or `--sink`, or change the setting in the message.")

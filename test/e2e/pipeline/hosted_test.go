@@ -17,7 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// The limit of Azure Event Hubs, and the settings that docs/reference/brokers.md gives for it.
+// The limit of Azure Event Hubs, and the settings that docs/guide/kafka.md gives for it.
 // The other services need only a login.
 const (
 	eventHubsLimit    = 1_046_528

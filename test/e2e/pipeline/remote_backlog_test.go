@@ -70,7 +70,7 @@ func (r *remoteTopic) expectNoBacklog() {
 }
 
 // The sink is its topics' only producer (I8), so a region that replicates them back builds a
-// backlog. Both commands of docs/reference/brokers.md#geo-replication end that, and lose nothing.
+// backlog. Both commands of docs/guide/pulsar.md#geo-replication end that, and lose nothing.
 func TestRemotePulsarBacklog(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
