@@ -9,11 +9,9 @@ destinations:
     tables: ["shop.*"]
     start: earliest
     sinks:
-      - name: orders
-        kafka: { brokers: ["kafka:9092"], topics: { partitions: 3 } }
-        codec: canal-json
-      - name: audit
-        pulsar: { url: "pulsar://pulsar:6650", admin_url: "http://pulsar:8080", topics: { partitions: 2 } }
+      - kafka: { brokers: ["kafka:9092"], topics: { partitions: 3 } }
+        codec: maxwell
+      - pulsar: { url: "pulsar://pulsar:6650", admin_url: "http://pulsar:8080", topics: { partitions: 2 } }
         codec: maxwell
 meta: { file: { directory: /data } }
 admin: { listen: "0.0.0.0:8088", token: "${ADMIN_TOKEN}" }

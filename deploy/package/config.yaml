@@ -13,6 +13,7 @@ destinations:
     sinks:
       - kafka:
           brokers: 127.0.0.1:9092
+        codec: maxwell
 meta:
   file:
     directory: /var/lib/binlogmq/data

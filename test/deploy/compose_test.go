@@ -58,7 +58,7 @@ func (s *stack) testConsumers(t *testing.T) {
 }
 
 func (s *stack) testCommands(t *testing.T) {
-	if out := s.run(t, "binlogmq status", "shop", "orders", "audit"); strings.Contains(out, "last error") {
+	if out := s.run(t, "binlogmq status", "shop", "kafka", "pulsar"); strings.Contains(out, "last error") {
 		t.Errorf("an ordinary start left an error:\n%s", out)
 	}
 	s.run(t, "binlogmq recover", "nothing to recover")
@@ -69,7 +69,7 @@ func (s *stack) testCommands(t *testing.T) {
 // testReload edits with sed -i, which replaces the file as git and many editors do.
 func (s *stack) testReload(t *testing.T) {
 	s.run(t, "binlogmq reload", "0 changes")
-	host.run(t, `sed -i 's/^    sinks:/&\n      - {name: added, kafka: {brokers: ["kafka:9092"]}, topic: added}/' deploy/compose.yaml`)
+	host.run(t, `sed -i 's/^      - kafka:/      - {name: added, kafka: {brokers: ["kafka:9092"]}, topic: added}\n      - name: kafka\n        kafka:/' deploy/compose.yaml`)
 	s.run(t, "binlogmq reload", "added")
 	host.await(t, s.header.command(t, "binlogmq status"), "added")
 	s.expect(t, insert(t, "reloaded")...)

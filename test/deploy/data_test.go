@@ -34,42 +34,36 @@ func insert(t *testing.T, prefix string) (names []string) {
 	return names
 }
 
-// expectInKafka checks the customers in a canal-json topic.
+// expectInKafka checks the customers in a Kafka topic.
 func expectInKafka(t *testing.T, topic string, want []string) {
 	t.Helper()
-	expectNames(t, "Kafka", want, func() (names []string) {
-		consume.Kafka(t, []string{kafkaAddress}, topic, false, func(m workload.Message) {
-			var message struct{ Data []customer }
-			must(t, json.Unmarshal(m.Value, &message))
-			for _, row := range message.Data {
-				names = append(names, row.Name)
-			}
-		})
-		return names
+	expectNames(t, "Kafka", want, func(each func(workload.Message)) {
+		consume.Kafka(t, []string{kafkaAddress}, topic, false, each)
 	})
 }
 
-// expectInPulsar checks the customers in a maxwell topic.
+// expectInPulsar checks the customers in a Pulsar topic.
 func expectInPulsar(t *testing.T, topic string, want []string) {
 	t.Helper()
-	expectNames(t, "Pulsar", want, func() (names []string) {
-		consume.Pulsar(t, pulsarURL, "persistent://public/default/"+topic, func(m workload.Message) {
-			var message struct{ Data customer }
-			must(t, json.Unmarshal(m.Value, &message))
-			if message.Data.Name != "" { // DDL and snapshot markers have no row
-				names = append(names, message.Data.Name)
-			}
-		})
-		return names
+	expectNames(t, "Pulsar", want, func(each func(workload.Message)) {
+		consume.Pulsar(t, pulsarURL, "persistent://public/default/"+topic, each)
 	})
 }
 
-// expectNames waits for enough names, and then requires each exactly as often as in want.
-func expectNames(t *testing.T, broker string, want []string, read func() []string) {
+// expectNames waits for enough names in maxwell messages, and then requires each exactly as often as in want.
+func expectNames(t *testing.T, broker string, want []string, read func(each func(workload.Message))) {
 	t.Helper()
 	var got []string
 	eventually(t, func() error {
-		if got = read(); len(got) < len(want) {
+		got = nil
+		read(func(m workload.Message) {
+			var message struct{ Data customer }
+			must(t, json.Unmarshal(m.Value, &message))
+			if message.Data.Name != "" { // DDL and snapshot markers have no row
+				got = append(got, message.Data.Name)
+			}
+		})
+		if len(got) < len(want) {
 			return fmt.Errorf("%s has only %v, want %v", broker, got, want)
 		}
 		return nil
