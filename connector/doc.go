@@ -10,6 +10,8 @@
 //
 // Where source.wait_for_commit asks for it, a reader stops before each transaction until the source
 // has committed it. Positions at the end of the binlog then follow only committed transactions.
+// The wait also covers Canal clients and the schema history. On MySQL without GTIDs, the waiting
+// transactions count as lag.
 //
 // # Terms
 //
@@ -99,4 +101,5 @@
 // A successor ends both sooner. That is the same process after a reconnect, or the next owner with the
 // same account. It recognizes its predecessor's sessions by a user lock, and spares an owner that
 // still queries the source. If the server refuses KILL or user locks, only the timeouts apply.
+// On MySQL 5.6, that also holds for a dump from another host.
 package connector

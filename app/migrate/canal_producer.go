@@ -96,6 +96,7 @@ func (t *translator) addCanalRoute(o *option, entry string, byTable bool) {
 }
 
 // translateCanalPartitioning returns the number of partitions that a new topic needs.
+// Canal's default becomes {partition: 0}, and $pk$ with 8 partitions {by: key, hash: canal, partitions: 8}.
 func (t *translator) translateCanalPartitioning() int64 {
 	o := t.takeRaw("partitioning", "canal.mq.partitionHash") // $PK$ is no placeholder
 	if o.value == "" {

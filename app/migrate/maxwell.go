@@ -99,6 +99,8 @@ func (t *translator) translateMaxwellProducer() {
 	}
 }
 
+// translateMaxwellPartitioning keeps rows in their partitions. Maxwell's default becomes
+// {by: database, hash: maxwell}, and primary_key with murmur3 {by: key, hash: maxwell_murmur3}.
 func (t *translator) translateMaxwellPartitioning() {
 	take := func(name string) *option {
 		return t.take("partitioning", "producer_partition_"+name, "kafka_partition_"+name)

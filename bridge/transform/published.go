@@ -102,7 +102,7 @@ func (p *Program) bindRenames(s *reshaping, r *columnRule, t *event.Table, key [
 		// A replay can know more renames than the first attempt did, and must give the same keys.
 		changesKey := !r.Compatible && slices.Contains(key, i)
 		if r.IfExists && changesKey && FindColumn(t, name) < 0 {
-			continue
+			continue // with if_exists, a key column is not followed to its other names
 		}
 		source, published := strings.ToLower(t.Columns[i].Name), r.Rename[name]
 		if other := s.valueNames[source]; other != "" && other != published {

@@ -9,6 +9,10 @@ import (
 
 // This file lists the clauses of ALTER TABLE that are known to leave rows alone. Anything
 // else has event.ImpactUnknown, so a gap in the lists costs only a comparison.
+//
+// They are indexes, constraints, defaults and comments; a MODIFY that keeps the column's type, position
+// and nullability; ALGORITHM, LOCK, FORCE and some table options; and changes of partitions that keep every
+// row. A statement with IGNORE, or one that changes the table's key, is never harmless.
 
 // impact returns the worst impact among the clauses of ALTER TABLE.
 func (d *describer) impact(list [][]token) event.Impact {

@@ -30,7 +30,7 @@ type Canal struct {
 
 // canalView maintains Canal's nodes. They mirror state after the fact and drive
 // no decisions, except an operator's release. Only the holder of the lease and
-// the running node writes them.
+// the running node writes them, so they stay as they are while Canal serves the destination.
 type canalView struct {
 	s     *Store
 	o     Canal

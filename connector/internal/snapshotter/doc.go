@@ -17,7 +17,7 @@
 //
 // The read view of a table without a key holds a metadata lock, so a probe detects
 // waiting DDL and ends the scan. The server ends it too if it stays unread for ten minutes,
-// so a scan that is held back reads ahead into temporary files.
+// so a scan that is held below about 110 kB per second reads ahead into temporary files.
 //
 // # Terms
 //
