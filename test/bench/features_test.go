@@ -11,15 +11,16 @@ import (
 	"github.com/binlogmq/binlogmq/test/bench/internal/rig"
 )
 
+// These options have goals.
+const (
+	renamedColumn  = "columns: [{table: bench.orders, rename: {created: created_at}}]"
+	computedColumn = `columns: [{table: bench.orders, compute: {cents: "int(price * 100)"}}]`
+)
+
 // features measures the cost of each option and safeguard. Every row passes the filters.
 func (s scenarios) features(t *testing.T) {
-	compare := func(name string, run func(*testing.T)) {
-		if rig.Modes.MatchString(name) {
-			t.Run(name, run)
-		}
-	}
 	vary := func(name string, with, without rig.Binlogmq) {
-		compare(name, func(t *testing.T) { rig.SideBySide(t, s.job(s.mixed(), with).Drain, s.job(s.mixed(), without).Drain) })
+		runMode(t, name, func(t *testing.T) { rig.SideBySide(t, s.job(s.mixed(), with).Drain, s.job(s.mixed(), without).Drain) })
 	}
 	add := func(name, keys string) { vary(name, rig.Binlogmq{Sink: keys}, rig.Binlogmq{}) }
 
@@ -29,7 +30,7 @@ func (s scenarios) features(t *testing.T) {
 	add("route", `routes: [{regex: 'bench\..*', topic: $TOPIC, unique_keys: true}]`)
 	add("filter_text", `filters: [{table: bench.orders, where: "city != 'Atlantis'"}]`)
 	add("filter_decimal", `filters: [{table: bench.orders, where: "price >= 0.0"}]`)
-	compare("dashboard", func(t *testing.T) {
+	runMode(t, "dashboard", func(t *testing.T) {
 		plain := s.job(s.mixed(), rig.Binlogmq{})
 		watched := plain
 		watched.Alongside = watchDashboard
@@ -40,8 +41,8 @@ func (s scenarios) features(t *testing.T) {
 	vary("partial_rows", rig.Binlogmq{Codec: "flat"}, rig.Binlogmq{Codec: "flat", Sink: "allow_partial_rows: true"})
 	const unchecked = ", debezium: {bigint.unsigned.handling.mode: long, event.converting.failure.handling.mode: warn}"
 	vary("unfit_values", rig.Binlogmq{Codec: "avro", Sink: avroKeys(t)}, rig.Binlogmq{Codec: "avro", Sink: avroKeys(t) + unchecked})
-	compare("inherited_rules", s.inheritedRules)
-	compare("erasure", func(t *testing.T) {
+	runMode(t, "inherited_rules", s.inheritedRules)
+	runMode(t, "erasure", func(t *testing.T) {
 		fill := func(keys string) func(*testing.T) rig.Result {
 			job := s.job(s.mixed(), rig.Binlogmq{Codec: "flat", Sink: rig.MirrorKeys + keys})
 			job.Snapshot = true

@@ -52,6 +52,13 @@ func TestScenarios(t *testing.T) {
 	t.Run("profile", s.profile)
 }
 
+// runMode runs a subtest, unless BINLOGMQ_BENCH_MODES excludes it.
+func runMode(t *testing.T, mode string, run func(*testing.T)) {
+	if rig.Modes.MatchString(mode) {
+		t.Run(mode, run)
+	}
+}
+
 // lazySource loads a data set when it is first needed, and keeps it until t ends.
 func lazySource(t *testing.T, kind string, w rig.Workload, rows int) func() rig.Source {
 	var source rig.Source

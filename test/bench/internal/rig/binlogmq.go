@@ -51,6 +51,13 @@ func (b Binlogmq) Command(t *testing.T, j *Job) []string {
 	if !b.DefaultTLS && !strings.Contains(b.Source, "tls:") {
 		b.Source = "tls: false, " + b.Source
 	}
+	if Profile && !strings.Contains(b.Admin, "pprof:") {
+		b.Admin = "pprof: true, " + b.Admin
+		j.profiled = "current"
+		if b.Binary != "" {
+			j.profiled = "release"
+		}
+	}
 	config := fmt.Sprintf("admin: {listen: %q, token: %s, %s}\ndestinations:\n", j.Admin, process.Token, b.Admin)
 	for _, topic := range j.Topics {
 		config += strings.ReplaceAll(fmt.Sprintf(`

@@ -36,9 +36,17 @@ type Job struct {
 	// Set before Program is called.
 	Topics []string
 	Admin  string // a free address
+
+	profiled string // the version of binlogmq, if it serves a profile to save
 }
 
-func (j *Job) start(t *testing.T) *child { return start(t, j.command(t)) }
+func (j *Job) start(t *testing.T) *child {
+	c := start(t, j.command(t))
+	if j.profiled != "" {
+		j.profile(t)
+	}
+	return c
+}
 
 // command creates the topics, and returns the command of the program.
 func (j *Job) command(t *testing.T) []string {

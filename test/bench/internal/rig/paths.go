@@ -75,6 +75,9 @@ func run(t *testing.T, dir string, stdout io.Writer, argv ...string) float64 {
 	cmd.Dir = dir
 	cmd.Stderr = &stderr
 	cmd.Stdout = stdout
+	if Profile { // the programs in testdata read it
+		cmd.Env = append(os.Environ(), "CPU_PROFILE="+profilePath(t, filepath.Base(argv[0])))
+	}
 	if err := cmd.Run(); err != nil {
 		t.Fatalf("%s: %v\n%s", cmd, err, &stderr)
 	}

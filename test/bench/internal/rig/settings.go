@@ -21,6 +21,7 @@ var (
 	Rounds  = envInt("BINLOGMQ_BENCH_ROUNDS", 3)
 	Seconds = envInt("BINLOGMQ_BENCH_SECONDS", 30)
 	Modes   = regexp.MustCompile(os.Getenv("BINLOGMQ_BENCH_MODES"))
+	Profile = os.Getenv("BINLOGMQ_BENCH_PROFILE") == "1"
 	Out     = cmp.Or(os.Getenv("BINLOGMQ_BENCH_OUT"), filepath.Join(testenv.Root(), "bin", "bench"))
 )
 

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"runtime/pprof"
 	"strconv"
 	"time"
 
@@ -20,6 +21,10 @@ import (
 )
 
 func main() {
+	if path := os.Getenv("CPU_PROFILE"); path != "" {
+		check(pprof.StartCPUProfile(must(os.Create(path))))
+		defer pprof.StopCPUProfile()
+	}
 	rowsOf := countRows
 	if os.Args[1] == "parse" {
 		rowsOf = func(store []byte) int { return len(must(client.ParseRowChange(store)).Rows) }

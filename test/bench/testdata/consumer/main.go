@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"reflect"
+	"runtime/pprof"
 	"strconv"
 	"strings"
 
@@ -25,6 +26,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	profile()
 	scan := os.Args[1] == "scan"
 	var record reflect.Type
 	err = engine.Consume(context.Background(), cfg, "bench", func(_ context.Context, c engine.Change) error {
@@ -38,11 +40,27 @@ func main() {
 		}
 		rows--
 		if rows == 0 {
+			pprof.StopCPUProfile()
 			os.Exit(0)
 		}
 		return nil
 	})
 	log.Fatalf("Consume ended with %d rows left: %v", rows, err)
+}
+
+// profile starts the CPU profile that the environment asks for, if any.
+func profile() {
+	path := os.Getenv("CPU_PROFILE")
+	if path == "" {
+		return
+	}
+	file, err := os.Create(path)
+	if err == nil {
+		err = pprof.StartCPUProfile(file)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
 }
 
 // structFor returns the struct that a user would declare: a field without a tag for each column,
