@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,6 +45,7 @@ func (s scenarios) kindsOfSize(t *testing.T, tables *strings.Builder, size strin
 	if len(costs) > 0 {
 		fmt.Fprintf(tables, "\nCPU seconds per GB of binlog (per GB of messages), at the %s size:\n\n", size)
 		writeCosts(tables, s.paths(), costs)
+		writeOutliers(tables, s.paths(), costs)
 	}
 }
 
@@ -61,7 +63,7 @@ func (m meter) cost(t *testing.T, mode string, p path, source rig.Source) (c cos
 
 // writeCosts writes Markdown tables that are narrow enough to read.
 func writeCosts(out *strings.Builder, paths []path, costs map[string]cost) {
-	for columns := range slices.Chunk(paths, 5) {
+	for columns := range slices.Chunk(paths, 6) {
 		out.WriteString("| Rows |")
 		for _, p := range columns {
 			fmt.Fprintf(out, " %s |", p.title)
@@ -82,5 +84,47 @@ func writeCosts(out *strings.Builder, paths []path, costs map[string]cost) {
 			out.WriteString("\n")
 		}
 		out.WriteString("\n")
+	}
+}
+
+// outlierFactor is how many times its neighbor's cost a cell may have without being listed.
+const outlierFactor = 2
+
+// outlier has a cell's costs relative to its neighbor's. written is 0 unless both have messages.
+type outlier struct {
+	cell, neighbor string
+	cost
+}
+
+// outliers returns the cells that cost too much per GB of binlog, the worst first.
+func outliers(paths []path, costs map[string]cost) (found []outlier) {
+	for _, kind := range rig.Kinds {
+		for _, p := range paths {
+			o := outlier{cell: kind.Name + "_" + p.name, neighbor: kind.Name + "_" + neighbors[p.name]}
+			own, other := costs[o.cell], costs[o.neighbor]
+			if other.read <= 0 || own.read <= outlierFactor*other.read {
+				continue
+			}
+			o.read = own.read / other.read
+			if other.written > 0 {
+				o.written = own.written / other.written
+			}
+			found = append(found, o)
+		}
+	}
+	slices.SortFunc(found, func(a, b outlier) int { return cmp.Compare(b.read, a.read) })
+	return found
+}
+
+// writeOutliers lists the outliers, and says which of them a wordy format explains.
+func writeOutliers(out *strings.Builder, paths []path, costs map[string]cost) {
+	found := outliers(paths, costs)
+	fmt.Fprintf(out, "Cells that cost over %d times as much as their neighbor: %d\n\n", outlierFactor, len(found))
+	for _, o := range found {
+		fmt.Fprintf(out, "- `%s` costs %.1f times `%s`", o.cell, o.read, o.neighbor)
+		if o.written > 0 && o.written <= outlierFactor {
+			fmt.Fprintf(out, ", but only %.1f times per GB of messages", o.written)
+		}
+		out.WriteString(".\n")
 	}
 }

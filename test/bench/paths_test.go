@@ -54,6 +54,10 @@ func (s scenarios) paths() []path {
 		}},
 		kafka("kafka", "Kafka", ""),
 		kafka("rules", "with rules", `filters: [{table: bench.orders, where: "id > 0"}], columns: [{table: bench.orders, hash: [email], hash_secret: a-secret-for-the-benchmark}]`),
+		kafka("rename", "`rename`", "columns: [{table: bench.orders, rename: {email: email_address}}]"),
+		kafka("compute", "`compute`", `columns: [{table: bench.orders, compute: {login: "email.lowerAscii()"}}]`),
+		kafka("skip_unchanged", "`skip_unchanged`", "skip_unchanged: true"),
+		kafka("time_zone", "`time_zone`", "time_zone: Europe/Berlin"),
 		{"pulsar", "Pulsar", func(t *testing.T, v *rig.Version, source rig.Source) rig.Usage {
 			return s.pulsarBroker().Job(source, rig.Binlogmq{Binary: v.Binary}, rig.PulsarAsInit).Publish(t)
 		}},
@@ -62,6 +66,27 @@ func (s scenarios) paths() []path {
 			return v.Verify(t, s.job(source, rig.Binlogmq{Binary: v.Binary}))
 		}},
 	}
+}
+
+// neighbors names the path that does most nearly the same work as another.
+var neighbors = map[string]string{
+	"canal_json":     "maxwell",
+	"flat":           "maxwell",
+	"debezium":       "maxwell",
+	"avro":           "kafka",
+	"consume":        "maxwell",
+	"scan":           "consume",
+	"server":         "maxwell",
+	"client":         "server",
+	"kafka":          "maxwell",
+	"rules":          "kafka",
+	"rename":         "kafka",
+	"compute":        "kafka",
+	"skip_unchanged": "kafka",
+	"time_zone":      "kafka",
+	"pulsar":         "kafka",
+	"snapshot":       "kafka",
+	"verify":         "snapshot",
 }
 
 // avroKeys returns the keys of an Avro sink. Its registry accepts every schema, since only the first row needs it.

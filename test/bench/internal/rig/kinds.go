@@ -20,6 +20,7 @@ type Kind struct {
 
 	columns        []column
 	perTransaction int
+	update         string // a SET clause, if the binlog has an update of each row instead of its insert
 }
 
 // column has a function that returns a random value in SQL.
@@ -30,15 +31,16 @@ type column struct {
 
 // Kinds lists the kinds of rows. Only the columns whose names begin with optional_ hold NULL.
 var Kinds = []Kind{
-	{"mixed", "Eight mixed columns", 1, mixedColumns, 100},
-	{"single", "The same, one per transaction", 0.5, mixedColumns, 1},
-	{"json", "A JSON document", 2, []column{{"document JSON", document}}, 100},
-	{"utf8", "UTF-8 prose", 2, []column{{"body TEXT", prose(english, " ", 100, 400)}}, 100},
-	{"gbk", "Chinese in gbk", 2, []column{{"body TEXT CHARSET gbk", prose(chinese, "", 100, 500)}}, 100},
-	{"latin1", "Accented latin1", 2, []column{{"body TEXT CHARSET latin1", prose(accented, " ", 60, 300)}}, 100},
-	{"blob", "An 8 kB BLOB", 2, []column{{"content BLOB", blob}}, 20},
-	{"times", "16 times, decimals and doubles", 1, numbered(16, timeColumns), 100},
-	{"wide", "150 short columns", 1, numbered(148, shortColumns), 100},
+	{"mixed", "Eight mixed columns", 1, mixedColumns, 100, ""},
+	{"single", "The same, one per transaction", 0.5, mixedColumns, 1, ""},
+	{"updates", "The same, each updated", 1, mixedColumns, 100, "created_at = created_at + INTERVAL 1 HOUR"},
+	{"json", "A JSON document", 2, []column{{"document JSON", document}}, 100, ""},
+	{"utf8", "UTF-8 prose", 2, []column{{"body TEXT", prose(english, " ", 100, 400)}}, 100, ""},
+	{"gbk", "Chinese in gbk", 2, []column{{"body TEXT CHARSET gbk", prose(chinese, "", 100, 500)}}, 100, ""},
+	{"latin1", "Accented latin1", 2, []column{{"body TEXT CHARSET latin1", prose(accented, " ", 60, 300)}}, 100, ""},
+	{"blob", "An 8 kB BLOB", 2, []column{{"content BLOB", blob}}, 20, ""},
+	{"times", "16 times, decimals and doubles", 1, numbered(16, timeColumns), 100, ""},
+	{"wide", "150 short columns", 1, numbered(148, shortColumns), 100, ""},
 }
 
 // KindNamed returns one of Kinds.
@@ -179,12 +181,26 @@ func (k Kind) Workload() Workload {
 	write := func(db DB, kilobytes int) (rows, remaining int) {
 		for start := db.binlogBytes(); rows == 0 || db.binlogBytes()-start < kilobytes*1000; {
 			step := max(1, min(rows, 500))
-			db.Exec("CALL seed.fill(%d, %d)", rows, rows+step)
+			k.writeRows(db, rows, rows+step)
 			rows += step
 		}
 		return rows, rows
 	}
 	return Workload{name: "kind_" + k.Name, create: create, write: write, light: true}
+}
+
+// writeRows writes the rows whose keys are after the first one, up to the last.
+func (k Kind) writeRows(db DB, after, last int) {
+	if k.update == "" {
+		db.Exec("CALL seed.fill(%d, %d)", after, last)
+		return
+	}
+	db.Exec("SET sql_log_bin = 0")
+	db.Exec("CALL seed.fill(%d, %d)", after, last)
+	db.Exec("SET sql_log_bin = 1")
+	for id := after; id < last; id += k.perTransaction {
+		db.Exec("UPDATE bench.orders SET %s WHERE id > %d AND id <= %d", k.update, id, id+k.perTransaction)
+	}
 }
 
 // insertSeeds fills seed.orders with a statement of about the given size, and returns the number of rows.
