@@ -3,6 +3,8 @@
 package verify
 
 import (
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +33,9 @@ func TestRepairCostInRequests(t *testing.T) {
 func countBoth(t *testing.T, scenario, kind string, count func(*countedMirror)) {
 	t.Run(scenario, func(t *testing.T) {
 		for _, version := range []string{"release", "current"} {
+			if !regexp.MustCompile(os.Getenv("BINLOGMQ_BENCH_MODES")).MatchString(version) {
+				continue
+			}
 			t.Run(version, func(t *testing.T) {
 				m := newCountedMirror(t, testenv.NewMySQL(t, kind))
 				m.figure = figuresOf(scenario + "." + version)
@@ -61,7 +66,7 @@ func (released *idleCounts) compare(m *countedMirror) {
 	got := idleCounts{len(traffic.Commands), traffic.Connections + int(m.broker.Connections.Load())}
 	m.figure("statements", float64(got.statements), "count")
 	m.figure("connections", float64(got.connections), "count")
-	if m.unlimited {
+	if m.unlimited || released.statements == 0 { // the release has not run
 		*released = got
 		return
 	}
