@@ -16,13 +16,21 @@ import (
 )
 
 const (
+	// Maxwell 1.45 needed more CPU time for the backlog, so the older release is the harder peer.
 	maxwellVersion  = "1.22.6"
 	debeziumVersion = "3.6.1.Final"
+	canalVersion    = "1.1.7"
 
 	// Maxwell's binlog client cannot log in to MySQL 8.4, so its successor replaces it.
 	oldBinlogClient = "/com/github/shyiko/"
 	maxwellJars     = "io.debezium:mysql-binlog-connector-java:0.41.0,com.zendesk:maxwell:" + maxwellVersion
 	debeziumJars    = "io.debezium:debezium-embedded:" + debeziumVersion + ",io.debezium:debezium-connector-mysql:" + debeziumVersion
+
+	// Canal is the peer for Pulsar. Maxwell cannot write to it, and Debezium needs more CPU time
+	// only to read the binlog than Canal needs to publish it to Kafka.
+	canalJars = "com.alibaba.otter:canal.server:" + canalVersion +
+		",com.alibaba.otter:canal.instance.manager:" + canalVersion +
+		",com.alibaba.otter:connector.pulsarmq:" + canalVersion
 )
 
 // producerProperties tune the peers' Kafka producers for throughput.
@@ -77,10 +85,25 @@ max.queue.size=32768
 poll.interval.ms=5
 `
 
+const canalProperties = `
+host=$HOST
+port=$PORT
+topic=$TOPIC
+pulsarmq.serverUrl=%s
+counter=%s
+position={"journalName":%q,"position":%s}
+canal.mq.flatMessage=true
+canal.mq.canalBatchSize=1000
+canal.mq.canalGetTimeout=10
+`
+
 // writeProperties fills in a template and returns the file's path.
 func writeProperties(t *testing.T, j *rig.Job, template string) string {
 	host, port, _ := strings.Cut(j.Source.Addr, ":")
-	text := strings.NewReplacer("$HOST", host, "$PORT", port, "$TOPIC", j.Topics[0], "$BROKER", j.Kafka.Plain).Replace(template + producerProperties)
+	if j.Kafka != nil {
+		template += strings.ReplaceAll(producerProperties, "$BROKER", j.Kafka.Plain)
+	}
+	text := strings.NewReplacer("$HOST", host, "$PORT", port, "$TOPIC", j.Topics[0]).Replace(template)
 	path := filepath.Join(t.TempDir(), "peer.properties")
 	rig.Check(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
@@ -117,6 +140,16 @@ func debezium(t *testing.T, j *rig.Job) []string {
 	at := j.Source.Start
 	return append(argv, writeProperties(t, j, debeziumProperties+"snapshot.mode=recovery"), j.Topics[0],
 		fmt.Sprintf(`{"ts_sec":1700000000,"file":%q,"pos":%s,"gtids":%q}`, at.File, at.Offset, at.GTIDs))
+}
+
+func canal(t *testing.T, j *rig.Job) []string {
+	j.Counter = filepath.Join(t.TempDir(), "rows")
+	rig.Check(t, os.WriteFile(j.Counter, nil, 0o600))
+	properties := fmt.Sprintf(canalProperties, j.Pulsar.URL(), j.Counter, j.Source.Start.File, j.Source.Start.Offset)
+	// Without these options, Pulsar's client falls back to slower buffers and checksums.
+	return java(t, canalJars, "CanalPeer.java",
+		"--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/java.util.zip=ALL-UNNAMED", "--add-opens=java.base/sun.net=ALL-UNNAMED",
+		"CanalPeer", writeProperties(t, j, properties))
 }
 
 // selectAll times the mysql client reading the table. Like binlogmq, it uses TLS by default.

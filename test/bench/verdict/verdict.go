@@ -34,10 +34,19 @@ func NoRegression(t testing.TB, name string, ratio float64, noise Noise) {
 
 // Goal prints and returns whether a value is at most its goal: "met" or "missed".
 func Goal(name string, value, atMost float64) (outcome string) {
+	return printGoal(name, value <= atMost, value, "at most", atMost)
+}
+
+// GoalAtLeast is Goal for a value that should be high.
+func GoalAtLeast(name string, value, atLeast float64) (outcome string) {
+	return printGoal(name, value >= atLeast, value, "at least", atLeast)
+}
+
+func printGoal(name string, met bool, value float64, bound string, goal float64) (outcome string) {
 	outcome = "missed"
-	if value <= atMost {
+	if met {
 		outcome = "met"
 	}
-	fmt.Printf("goal %s %s: %.3g, at most %.3g\n", name, outcome, value, atMost)
+	fmt.Printf("goal %s %s: %.3g, %s %.3g\n", name, outcome, value, bound, goal)
 	return outcome
 }

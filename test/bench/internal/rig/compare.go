@@ -29,6 +29,7 @@ const (
 	Private Metric = "private_peak" // RSS without mapped files
 	P50     Metric = "p50"
 	P99     Metric = "p99"
+	Linger  Metric = "linger" // the setting, if the run has chosen it
 
 	BrokerCPU Metric = "broker_cpu"
 	TotalCPU  Metric = "total_cpu" // of the program and the broker
@@ -42,7 +43,7 @@ const (
 )
 
 var units = map[Metric]string{
-	Rate: "rows/s", CPU: "cpu-s/1M-rows", Elapsed: "s", RSS: "MiB", Private: "MiB", P50: "ms", P99: "ms",
+	Rate: "rows/s", CPU: "cpu-s/1M-rows", Elapsed: "s", RSS: "MiB", Private: "MiB", P50: "ms", P99: "ms", Linger: "ms",
 	BrokerCPU: "cpu-s/1M-rows", TotalCPU: "cpu-s/1M-rows", Stored: "bytes/row", Statements: "per-second",
 	Switches: "per-transaction", Reads: "per-transaction", Writes: "per-transaction",
 }
@@ -60,6 +61,13 @@ func (r Results) Median(mode string, m Metric) float64 {
 		values = append(values, run[m])
 	}
 	return Median(values)
+}
+
+func (r Results) has(mode string, m Metric) bool {
+	return slices.ContainsFunc(r[mode], func(run Result) bool {
+		_, measured := run[m]
+		return measured
+	})
 }
 
 // Median returns the median, or 0 without values.
@@ -111,8 +119,8 @@ func (s *Scenario) Compare(t *testing.T) Results {
 	reference := results.Median(s.names[0], CPU)
 	for i, name := range s.names {
 		for _, m := range slices.Sorted(maps.Keys(units)) {
-			if v := results.Median(name, m); v > 0 {
-				Figure(fmt.Sprintf("%s_%s_%s", scenario, name, m), v, units[m])
+			if results.has(name, m) {
+				Figure(fmt.Sprintf("%s_%s_%s", scenario, name, m), results.Median(name, m), units[m])
 			}
 		}
 		if v := results.Median(name, CPU); i > 0 && v > 0 && reference > 0 {
@@ -152,16 +160,6 @@ func Save(name string, content []byte) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(Out, name), content, 0o644)
-}
-
-// Saved returns the latest results of a scenario, or nil if it has not run.
-func Saved(t *testing.T, scenario string) (results Results) {
-	text, err := os.ReadFile(filepath.Join(Out, scenario+".json"))
-	if !os.IsNotExist(err) {
-		Check(t, err)
-		Check(t, json.Unmarshal(text, &results))
-	}
-	return results
 }
 
 // SideBySide runs two modes at the same time, and prints and returns the median ratio of their CPU

@@ -5,7 +5,9 @@ package rig
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -37,6 +39,10 @@ type Job struct {
 	Topics []string
 	Admin  string // a free address
 
+	// Counter is a file that a Program may name, if it publishes several rows per message.
+	// The program keeps its count of confirmed rows there, as a big-endian int64.
+	Counter string
+
 	profiled string // the version of binlogmq, if it serves a profile to save
 }
 
@@ -61,12 +67,24 @@ func (j *Job) command(t *testing.T) []string {
 }
 
 func (j *Job) published(t *testing.T) int {
+	if j.Counter != "" {
+		return readCounter(t, j.Counter)
+	}
 	if j.Kafka == nil {
 		return j.confirmed(t)
 	}
 	n, err := j.Kafka.messages(t, j.Topics)
 	Check(t, err)
 	return n
+}
+
+func readCounter(t *testing.T, path string) int {
+	count, err := os.ReadFile(path)
+	Check(t, err)
+	if len(count) == 0 {
+		return 0
+	}
+	return int(binary.BigEndian.Uint64(count))
 }
 
 // Drain measures publishing at full speed. Rate and CPU count from just before

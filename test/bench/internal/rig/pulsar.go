@@ -26,6 +26,9 @@ func NewPulsar(t *testing.T) *Pulsar {
 	return &Pulsar{testenv.NewPulsar(t, "managedLedgerNewEntriesCheckDelayInMillis=0")}
 }
 
+// URL returns the address for clients.
+func (p *Pulsar) URL() string { return p.server.URL }
+
 // Job returns a job of b that publishes to this broker, with further keys of the pulsar section.
 func (p *Pulsar) Job(source Source, b Binlogmq, keys string) Job {
 	b.Output = fmt.Sprintf(`topic: "persistent://public/default/$TOPIC", pulsar: {url: %q, %s}`, p.server.URL, keys)
