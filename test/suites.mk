@@ -1,6 +1,6 @@
 # The long targets of the Makefile. docs/internals/testing.md says what each proves.
 
-.PHONY: test-full test-apps test-consumers test-scale test-deploy chaos chaos-repair simulate soak mutants fuzz bench bench-peers
+.PHONY: test-full test-apps test-consumers test-scale test-deploy chaos chaos-repair simulate soak mutants fuzz bench bench-peers bench-docs
 
 test-full test-scale bench bench-peers: TEST_TIMEOUT = 3h
 # Mutants must face the long loops, which the quick tier shortens.
@@ -92,18 +92,26 @@ fuzz:
 bench bench-peers: export BINLOGMQ_JVM_FLAGS := -XX:+UseSerialGC
 bench bench-peers: export BINLOGMQ_TEST_BINARY := $(CURDIR)/bin/binlogmq
 GO_BENCH = go test -tags bench -count=1 -v -timeout $(TEST_TIMEOUT)
+BENCH_OUT = $(or $(BINLOGMQ_BENCH_OUT),bin/bench)
+SAVE_FIGURES = tee -a '$(BENCH_OUT)/figures.log'
 
-# Prints "figure NAME VALUE UNIT" lines.
-# SCENARIOS=regexp selects scenarios. docs/internals/benchmarks.md lists them and the other settings.
+# Prints "figure NAME VALUE UNIT" lines, and each goal.
+# SCENARIOS=regexp selects scenarios. test/bench/doc.go lists them and the other settings.
 bench: prepare build
 	testenv/prepare.sh bench
+	mkdir -p '$(BENCH_OUT)'
 	$(STOP_SERVERS); \
-	$(GO_BENCH) $(if $(SCENARIOS),-run 'TestScenarios/($(SCENARIOS))') ./test/bench
+	$(GO_BENCH) $(if $(SCENARIOS),-run 'TestScenarios/($(SCENARIOS))') ./test/bench | $(SAVE_FIGURES)
 	$(STOP_SERVERS); \
-	$(GO_BENCH) -tags integration,bench -p 1 -run 'Test(Repair|Example)Cost/($(SCENARIOS))' ./test/e2e/verify ./test/consumers
+	$(GO_BENCH) -tags integration,bench -p 1 -run 'Test(Repair|Example)Cost/($(SCENARIOS))' ./test/e2e/verify ./test/consumers | $(SAVE_FIGURES)
 	$(if $(SCENARIOS),,go test -run '^$$' -bench . -benchmem ./...)
 
-# Compares with Maxwell and Debezium, and writes a table and a chart to bin/bench.
+# Compares with Maxwell, Debezium and Canal.
 bench-peers: prepare build
+	mkdir -p '$(BENCH_OUT)'
 	$(STOP_SERVERS); \
-	(cd test/bench/peers && $(GO_BENCH) -run '/($(SCENARIOS))')
+	(cd test/bench/peers && $(GO_BENCH) -run '/($(SCENARIOS))') | $(SAVE_FIGURES)
+
+# Writes the latest figures of those two targets into docs/internals/benchmarks.md and its chart.
+bench-docs:
+	go run ./test/bench/report '$(BENCH_OUT)/figures.log'

@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/bench/verdict"
 )
 
-// commits measures what waiting for commits costs, compared with the last release when it does not wait.
+// commits measures what waiting for commits costs. The backlog is compared with the last release when it does not wait.
 func (s scenarios) commits(t *testing.T) {
 	const warmUp = 2 * time.Second
 	release := rig.Binlogmq{Binary: rig.ReleasedBinary(t), Source: "wait_for_commit: never"}
@@ -40,13 +40,14 @@ func (s scenarios) commits(t *testing.T) {
 			}
 			source := rig.SemiSync(t, server.kind, 2*time.Millisecond)
 			var c rig.Scenario
-			c.Add("release_"+server.name, s.job(source, release).Steady(warmUp))
+			c.Add("never_"+server.name, s.job(source, rig.Binlogmq{Source: "wait_for_commit: never"}).Steady(warmUp))
 			c.Add(server.name, s.job(source, rig.Binlogmq{}).Steady(warmUp))
 			results := c.Compare(t)
 			if statements := results.Median(server.name, rig.Statements); statements > server.statements {
 				t.Errorf("%.0f statements per second; the limit is %.0f", statements, server.statements)
 			}
-			added := results.Median(server.name, rig.P50) - results.Median("release_"+server.name, rig.P50)
+			added := results.Median(server.name, rig.P50) - results.Median("never_"+server.name, rig.P50)
+			rig.Figure("commits_"+server.name+"_added_p50", added, "ms")
 			verdict.Goal("commits_"+server.name+"_added_ms", added, server.delay)
 		})
 	}
