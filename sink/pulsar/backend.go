@@ -22,12 +22,12 @@ type backend interface {
 	// ping checks that the cluster serves requests. The topic need not exist.
 	ping(ctx context.Context, topic string) error
 
-	// prepare encodes e.m for sending, copying its buffers.
+	// prepare copies what the backend needs of e.m after the message is done.
 	prepare(e *entry)
 
 	// open creates the Exclusive producer of a partition. last is the broker's last
 	// sequence ID for the producer name, or -1.
-	open(ctx context.Context, topic string, r receiver) (p producer, last int64, err error)
+	open(ctx context.Context, topic string, r wire.Receiver) (p producer, last int64, err error)
 
 	// tail returns the highest ID of this sink's messages in a partition, or -1.
 	tail(ctx context.Context, topic string) (int64, error)
@@ -77,9 +77,13 @@ func (i inspector) scan(ctx context.Context, topic string, from wire.From, visit
 
 // producer sends the entries of one lane.
 type producer interface {
-	// send hands e to the broker; it does not wait for it. It is called by one
-	// goroutine at a time, and may call the receiver before it returns.
-	send(e *entry)
+	// send hands entries to the broker, without waiting for it or keeping the slice. It is
+	// called by one goroutine at a time, and may call the receiver before it returns.
+	send(entries []entry)
+
+	// stop returns when the producer no longer reads the messages that it was or will be
+	// given. It may be called from any goroutine.
+	stop()
 
 	// expect sets the highest confirmed ID, before the first send. The producer
 	// fails if the broker's last ID is lower after a reconnect.
@@ -89,12 +93,6 @@ type producer interface {
 	close()
 }
 
-// receiver gets receipts in send order, from one goroutine at a time. Errors
-// may come from any goroutine.
-type receiver interface {
-	receipt(id int64, duplicate bool, err error)
-}
-
 // entry is an accepted message that is not yet done.
 type entry struct {
 	id   int64 // the broker's sequence id
@@ -102,8 +100,8 @@ type entry struct {
 	size int64 // payload bytes, as counted by the limiter
 	wire int   // bytes of the entry that grow with the message; see wireSize
 
-	message any          // filled by the client's prepare
-	encoded wire.Message // filled by our own producer's prepare
+	message any                 // filled by the client's prepare
+	version *wire.SchemaVersion // see schemaVersions.stamp
 }
 
 // wireSize returns the size of a message's metadata and payload as the broker

@@ -67,9 +67,9 @@ func call[T any](ctx context.Context, wg *sync.WaitGroup, f func() (T, error), d
 	return v, err
 }
 
-func (c *client) prepare(e *entry) { e.message = Library.NewMessage(e.m, &e.id) }
+func (c *client) prepare(e *entry) { e.message = Library.NewMessage(e.m, new(e.id)) }
 
-func (c *client) open(ctx context.Context, topic string, r receiver) (producer, int64, error) {
+func (c *client) open(ctx context.Context, topic string, r wire.Receiver) (producer, int64, error) {
 	// The topic is taken over as the other backend does it, and given to the client.
 	first, err := c.wire.Open(ctx, c.s.exclusive(topic), make(receiptChan, 1))
 	if err != nil {
@@ -109,7 +109,7 @@ type clientProducer struct {
 	c         *client
 	topic     string
 	p         LibraryProducer
-	r         receiver
+	r         wire.Receiver
 	confirmed atomic.Int64
 	pending   atomic.Int64           // messages that are not done
 	refusal   atomic.Pointer[string] // why the client closes itself; it reports that only to pending messages
@@ -128,16 +128,19 @@ type clientProducer struct {
 func (p *clientProducer) done(id int64, at wire.Position, duplicate bool, err error) {
 	p.pending.Add(-1)
 	p.c.answered.Store(int64(time.Since(p.c.begun)))
-	if err == nil {
-		p.confirmed.Store(id)
-		wireReceiver{p.r}.StoredAt(at)
-	} else {
+	if err != nil {
 		p.connects(false) // it has closed itself
 		if cause := p.refusal.Load(); cause != nil && errors.Is(err, Library.ErrClosed) {
 			err = fmt.Errorf("%w, after %s", err, *cause)
 		}
+		p.r.Failure(id, err)
+		return
 	}
-	p.r.receipt(id, duplicate, err)
+	p.confirmed.Store(id)
+	if l, ok := p.r.(*lane); ok {
+		l.StoredAt(at)
+	}
+	p.r.Receipt([]int64{id}, duplicate)
 }
 
 // connects notes that the client begins to make a link, or has ended that.
@@ -205,7 +208,7 @@ func (p *clientProducer) awaitRecovery() {
 			p.refusal.Store(new(err.Error()))
 			return
 		case wire.Forgotten(err), isFenced(err.Error()) && time.Since(begun) > staleConnectionTimeout:
-			p.r.receipt(-1, false, err)
+			p.r.Failure(-1, err)
 			<-p.gone
 			return
 		case ctx.Err() == nil:
@@ -236,14 +239,23 @@ func (p *clientProducer) verify(ctx context.Context) error {
 
 func (p *clientProducer) expect(id int64) { p.confirmed.Store(id) }
 
-func (p *clientProducer) send(e *entry) {
+// stop implements producer. The client has its own copies.
+func (p *clientProducer) stop() {}
+
+func (p *clientProducer) send(entries []entry) {
+	for i := range entries {
+		p.sendOne(&entries[i])
+	}
+}
+
+func (p *clientProducer) sendOne(e *entry) {
 	defer func() {
 		// A producer that closes itself (fenced, topic gone) closes a channel that
 		// Send may be about to write to.
 		if r := recover(); r != nil {
 			p.pending.Add(-1)
 			p.connects(false)
-			p.r.receipt(e.id, false, fmt.Errorf("the producer closed during a send: %v", r))
+			p.r.Failure(e.id, fmt.Errorf("the producer closed during a send: %v", r))
 		}
 	}()
 	p.pending.Add(1)

@@ -204,6 +204,7 @@ func (c *compactor) admit(ctx context.Context, l *lane, bytes int) error {
 		return nil
 	}
 	if l.backlog.full() {
+		c.sink.flushStage()
 		if err := c.awaitRoom(ctx, l.s, l.backlog); err != nil {
 			return err
 		}

@@ -48,6 +48,11 @@
 // lease holder fences it if the topic's statistics show no other producer. Its cluster
 // then builds a replication backlog, of which Check warns.
 //
+// # Buffers
+//
+// The built-in producer does not copy a message until it writes it to the connection. A
+// message is therefore done only after its receipt, or after its producer has stopped.
+//
 // # Holding messages
 //
 // A durable subscription keeps messages for later consumers (hold.go). The broker may expire

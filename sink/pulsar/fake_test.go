@@ -52,11 +52,12 @@ const (
 )
 
 type fakeTopic struct {
-	held   bool
-	opened int
-	last   int64
-	stored []sinktest.Stored
-	ids    []int64 // of stored
+	stopped int // producers
+	held    bool
+	opened  int
+	last    int64
+	stored  []sinktest.Stored
+	ids     []int64 // of stored
 }
 
 func newCluster() *cluster {
@@ -115,7 +116,7 @@ func (b fakeBackend) ping(ctx context.Context, topic string) error {
 
 func (b fakeBackend) prepare(e *entry) { (*client)(nil).prepare(e) }
 
-func (b fakeBackend) open(ctx context.Context, topic string, r receiver) (producer, int64, error) {
+func (b fakeBackend) open(ctx context.Context, topic string, r wire.Receiver) (producer, int64, error) {
 	b.c.mu.Lock()
 	defer b.c.mu.Unlock()
 	if err := errors.Join(b.c.openError, b.c.unreachable, ctx.Err()); err != nil {
@@ -182,13 +183,19 @@ func (b fakeBackend) close() {}
 type fakeProducer struct {
 	c     *cluster
 	t     *fakeTopic
-	r     receiver
+	r     wire.Receiver
 	queue chan *entry
 	gone  chan struct{}
 	deaf  bool
 }
 
-func (p *fakeProducer) send(e *entry) { p.queue <- e }
+func (p *fakeProducer) send(entries []entry) {
+	for _, e := range entries {
+		p.queue <- &e
+	}
+}
+
+func (p *fakeProducer) stop() { p.c.set(func() { p.t.stopped++ }) }
 
 func (p *fakeProducer) run() {
 	defer close(p.gone)
@@ -230,16 +237,16 @@ func (p *fakeProducer) run() {
 		case what == lostReceipt:
 			p.deaf = true // the client ignores the receipts after a missing one
 		case what == outOfOrder:
-			p.r.receipt(e.id+1, false, nil)
+			p.r.Receipt([]int64{e.id + 1}, false)
 		case what == failed:
-			p.r.receipt(e.id, false, errors.New("injected"))
+			p.r.Failure(e.id, errors.New("injected"))
 		case what == denied:
-			p.r.receipt(e.id, false, &wire.Error{Code: wire.CodeNotAllowed, Message: "Exceed maximum message size"})
+			p.r.Failure(e.id, &wire.Error{Code: wire.CodeNotAllowed, Message: "Exceed maximum message size"})
 		case what == twice:
-			p.r.receipt(e.id, duplicate, nil)
-			p.r.receipt(e.id, duplicate, nil)
+			p.r.Receipt([]int64{e.id}, duplicate)
+			p.r.Receipt([]int64{e.id}, duplicate)
 		default:
-			p.r.receipt(e.id, duplicate, nil)
+			p.r.Receipt([]int64{e.id}, duplicate)
 		}
 	}
 }

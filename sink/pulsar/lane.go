@@ -1,22 +1,18 @@
 package pulsar
 
 import (
-	"fmt"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 	"github.com/binlogmq/binlogmq/sink/internal/queue"
-	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
 // lane is the send queue of one partition in one session.
 //
 // The queue holds the in-flight entries, followed by those not yet sent. There
 // is always exactly one sender. While the lane is direct, the publishing
-// goroutine sends each entry immediately. Otherwise run does, because it may
+// goroutine sends entries immediately. Otherwise run does, because it may
 // have to wait for a producer, a checkpoint or receipts.
 type lane struct {
 	s         *session
@@ -26,6 +22,10 @@ type lane struct {
 	// Only the publishing goroutine uses these.
 	backlog      *compactionBacklog // may be nil
 	backlogKnown bool
+	stagedID     int64 // of the last accepted entry, or -1
+	group        int   // 1 + its index in stage.groups, or 0
+
+	policy atomic.Int64 // the topic's maxMessageSize, or 0 if unknown
 
 	// run sets these when it opens the producer.
 	prod  producer // nil while asleep
@@ -38,7 +38,7 @@ type lane struct {
 
 	mu sync.Mutex
 	recovery
-	queue    queue.Queue[*entry]
+	queue    queue.Queue[entry]
 	schemas  schemaVersions
 	sent     int  // in-flight entries at the head of queue
 	direct   bool // the publishing goroutine sends
@@ -47,9 +47,8 @@ type lane struct {
 	asleep   bool // there is no producer; the next message opens one
 	waiting  bool // run waits until at most wakeAt entries are in flight
 	wakeAt   int
-	lastID   int64 // of the last accepted entry, or -1
+	lastID   int64 // of the last queued entry, or -1
 	largest  int   // largest confirmed wire size
-	policy   int   // the topic's maxMessageSize, or 0 if unknown
 	over     error // why the lane has ended
 	receipts uint64
 	suspect  int64 // copy of state.suspect
@@ -69,32 +68,53 @@ type lane struct {
 	unusedSince  time.Time
 }
 
-// push accepts e. It fails if the lane is over.
-func (l *lane) push(e *entry) error {
+// push queues entries, and sends those that need not wait. If the lane is over, it fails them.
+func (l *lane) push(entries []entry) {
 	l.mu.Lock()
-	if l.over != nil {
-		err := l.over
+	if n := l.queueDirect(entries); n > 0 {
+		prod := l.prod
 		l.mu.Unlock()
-		return err
-	}
-	l.lastID = e.id
-	l.queue.Push(e)
-	if l.asleep {
-		l.asleep = false
-		l.s.goLane(l)
-	}
-	if l.direct {
-		if l.active && e.id > l.stored && !l.goesAlone(e) && l.sent < l.s.window && l.schemas.stamp(e) {
-			l.sent++
-			l.mu.Unlock()
-			l.prod.send(e)
-			return nil
+		prod.send(entries[:n]) // before run can send later ones
+		entries = entries[n:]
+		if len(entries) == 0 {
+			return
 		}
+		l.mu.Lock()
+	}
+	if err := l.over; err != nil {
+		l.mu.Unlock()
+		l.s.sink.done(entries, err)
+		return
+	}
+	for i := range entries {
+		l.queue.Push(entries[i])
+		l.lastID = entries[i].id
+	}
+	if l.asleep || l.direct {
+		l.asleep = false
 		l.direct = false
 		l.s.goLane(l)
 	}
 	l.mu.Unlock()
-	return nil
+}
+
+// queueDirect queues the leading entries that the caller must send at once, and
+// returns their number. l.mu is held.
+func (l *lane) queueDirect(entries []entry) int {
+	if l.over != nil || !l.direct || !l.active {
+		return 0
+	}
+	for i := range entries {
+		e := &entries[i]
+		mustWait := e.id <= l.stored || l.goesAlone(e) || l.sent >= l.s.window
+		if mustWait || !l.schemas.stamp(e) {
+			return i
+		}
+		l.queue.Push(*e)
+		l.lastID = e.id
+		l.sent++
+	}
+	return len(entries)
 }
 
 // alwaysAlone is the wire size above which an entry is always sent alone,
@@ -112,6 +132,7 @@ func (l *lane) run() {
 	if l.prod == nil && !l.open() {
 		return
 	}
+	next := make([]entry, 1)
 	for {
 		l.mu.Lock()
 		switch {
@@ -140,10 +161,10 @@ func (l *lane) run() {
 				l.wakeAt = l.s.window / 2
 			}
 		} else {
-			e = l.queue.At(l.sent)
-			if l.policy > 0 && l.s.sink.entrySize(e.wire) > l.policy {
+			e = l.queue.Slot(l.sent)
+			if policy := int(l.policy.Load()); policy > 0 && l.s.sink.entrySize(e.wire) > policy {
 				// Accepted before the policy was known.
-				err := l.s.sink.exceedsTopicLimit(e.m, e.id, l.policy)
+				err := l.s.sink.exceedsTopicLimit(e.m, e.id, policy)
 				l.mu.Unlock()
 				l.abandon(l.s.refuse(err))
 				return
@@ -169,8 +190,9 @@ func (l *lane) run() {
 			continue
 		}
 		l.sent++
+		next[0] = *e
 		l.mu.Unlock()
-		l.prod.send(e)
+		l.prod.send(next)
 	}
 }
 
@@ -188,117 +210,13 @@ func (l *lane) recoverHead() error {
 		l.mu.Unlock()
 		return l.prove(e.id)
 	case unconfirmed:
-		l.confirm(e)
+		l.confirm(e.id, e.m.Snapshot)
 	}
 	l.queue.Pop()
 	l.mu.Unlock()
 	s.duplicates.Add(1)
-	s.done(e, nil)
+	s.done([]entry{e}, nil)
 	return nil
-}
-
-// confirm records that all messages up to e are stored. l.mu is held.
-func (l *lane) confirm(e *entry) {
-	if e.m.Snapshot && l.s.sink.opt.holdsSnapshots() {
-		l.state.snapshotAt.Store(time.Now().Unix())
-	}
-	l.s.sink.tracker.confirm(l.state, e.id)
-	if l.suspect >= 0 && e.id >= l.suspect {
-		l.suspect = -1
-		l.s.sink.tracker.clearSuspect(l.state)
-	}
-}
-
-// receipt implements receiver.
-func (l *lane) receipt(id int64, duplicate bool, err error) {
-	killpoint.Hit("pulsar.receipt")
-	l.mu.Lock()
-	if l.over != nil {
-		l.mu.Unlock() // late result: the message was already completed
-		return
-	}
-	if err != nil {
-		e := l.find(id)
-		overtaken, state := wire.Refused(err) && l.sent > 0 && l.queue.At(l.sent-1).id > id || wire.Spent(err), l.state
-		l.mu.Unlock()
-		if l.s.closing.Load() {
-			return // Reset reports it
-		}
-		if strings.Contains(err.Error(), "TopicTerminated") {
-			// After this rejection the broker treats the producer as holding the
-			// topic, and reports that instead until it is fenced. No producer can
-			// send there until then.
-			l.s.sink.opened.Delete(l.where)
-		}
-		if overtaken && state != nil {
-			// Something of what followed may be stored: then this id is spent.
-			l.s.sink.tracker.markSuspect(state, id)
-		}
-		problem := fmt.Sprintf("cannot send %s to topic %s", describe(e, id), l.where)
-		switch {
-		case isTooLarge(err):
-			l.s.fail(tooLarge(id, problem+": "+err.Error(), topicSizeFix))
-		case l.s.sink.opt.Mirror && (wire.Forgotten(err) || isMissing(err)):
-			// Only a message resets a failed session, and the refill waits for a healthy sink.
-			l.s.begin(func() {
-				if !l.sleep() {
-					l.s.fail(explain(problem, err, nil))
-				}
-			})
-		default:
-			l.s.fail(l.s.sink.explainQuota(l.where, explain(problem, err, nil)))
-		}
-		return
-	}
-	if l.verifying || l.needsProof(id, duplicate) {
-		// I3: the broker says that it has stored this id or a later one.
-		l.pending = append(l.pending, pendingReceipt{id, duplicate})
-		begin := !l.verifying
-		l.verifying = true
-		l.mu.Unlock()
-		if begin {
-			l.s.begin(l.verifyReceipts)
-		}
-		return
-	}
-	l.take(id, duplicate)
-}
-
-// take completes the first entry. It releases l.mu, which the caller holds.
-func (l *lane) take(id int64, duplicate bool) {
-	if l.sent == 0 || l.queue.At(0).id != id {
-		l.mu.Unlock()
-		l.s.fail(errcode.PulsarRequestFailed.Errorf("receipt for ID %d is out of order, topic %s", id, l.where))
-		return
-	}
-	e := l.queue.At(0)
-	if !duplicate {
-		l.proof = nil
-	}
-	l.queue.Pop()
-	l.sent--
-	l.receipts++
-	l.lastReceipt = id
-	l.confirm(e)
-	l.largest = max(l.largest, e.wire)
-	if l.held != nil {
-		l.held.published.Add(int64(e.wire + metadataRoom))
-	}
-	wake := l.waiting && l.sent <= l.wakeAt
-	l.alone = false
-	if wake {
-		l.waiting = false
-	}
-	l.mu.Unlock()
-	if duplicate {
-		// I5, I7: under Exclusive and with ids that are a function of the row this
-		// message is stored, or about to be by an older session of ours.
-		l.s.sink.duplicates.Add(1)
-	}
-	l.s.sink.done(e, nil)
-	if wake {
-		l.wake <- struct{}{} // never blocks: one token per wait
-	}
 }
 
 // isUnused reports an open lane with an empty queue. l.mu is held.
@@ -314,6 +232,7 @@ func (l *lane) sleep() bool {
 	}
 	p, closing := l.prod, make(chan struct{})
 	l.prod, l.direct, l.asleep, l.closing = nil, false, true, closing
+	l.queue.Clear() // frees its buffer
 	l.markIdle()
 	if l.held != nil {
 		l.held.inUse.Store(false)
@@ -329,10 +248,11 @@ func (l *lane) sleep() bool {
 	return true
 }
 
+// find returns a copy of an entry, or nil. l.mu is held.
 func (l *lane) find(id int64) *entry {
 	for i := range l.queue.Len() {
-		if e := l.queue.At(i); e.id == id {
-			return e
+		if l.queue.Slot(i).id == id {
+			return new(l.queue.At(i))
 		}
 	}
 	return nil
@@ -355,10 +275,12 @@ func (l *lane) abandon(err error) {
 	held := l.queue.Take(nil, l.queue.Len())
 	l.queue.Clear()
 	l.sent = 0
+	prod := l.prod
 	l.mu.Unlock()
-	for _, e := range held {
-		l.s.sink.done(e, err)
+	if prod != nil {
+		prod.stop() // first, because the owners reuse the buffers of messages that are done
 	}
+	l.s.sink.done(held, err)
 }
 
 // oldest returns what the watchdog needs to name.
@@ -366,7 +288,7 @@ func (l *lane) oldest() (e *entry, sent int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.sent > 0 && !l.verifying { // else the first may have its receipt
-		e = l.queue.At(0)
+		e = new(l.queue.At(0))
 	}
 	return e, l.sent
 }

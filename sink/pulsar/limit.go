@@ -80,9 +80,7 @@ func (s *Sink) exceedsTopicLimit(m *sink.Message, id int64, limit int) error {
 // limitFor returns the topic's limit, or 0. It reads the limit again before it would
 // reject a message, because an operator may have raised it.
 func (l *lane) limitFor(wire int) int {
-	l.mu.Lock()
-	policy := l.policy
-	l.mu.Unlock()
+	policy := int(l.policy.Load())
 	s := l.s.sink
 	if policy == 0 || s.entrySize(wire) <= policy {
 		return policy
@@ -95,9 +93,7 @@ func (l *lane) limitFor(wire int) int {
 	if err != nil {
 		return policy
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.policy = current
+	l.policy.Store(int64(current))
 	return current
 }
 

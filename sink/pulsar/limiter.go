@@ -15,8 +15,17 @@ type inFlightLimiter struct {
 	idle        chan struct{} // closed when empty; nil without waiters
 }
 
-// enter waits until a message of n bytes fits, or ctx or the session ends.
-func (g *inFlightLimiter) enter(ctx context.Context, ended <-chan struct{}, n int64) error {
+// load is an amount of messages.
+type load struct{ msgs, bytes int64 }
+
+func (l *load) add(e *entry) {
+	l.msgs++
+	l.bytes += e.size
+}
+
+// awaitRoom waits until a message of n bytes fits, or ctx or the session ends. It returns
+// how much may enter, which remains true because only its caller lets messages enter.
+func (g *inFlightLimiter) awaitRoom(ctx context.Context, ended <-chan struct{}, n int64) (load, error) {
 	g.mu.Lock()
 	for g.msgs > 0 && (g.msgs >= g.maxMsgs || g.bytes+n > g.maxBytes) {
 		if g.room == nil {
@@ -27,23 +36,29 @@ func (g *inFlightLimiter) enter(ctx context.Context, ended <-chan struct{}, n in
 		select {
 		case <-room:
 		case <-ended:
-			return errEnded
+			return load{}, errEnded
 		case <-ctx.Done():
-			return ctx.Err()
+			return load{}, ctx.Err()
 		}
 		g.mu.Lock()
 	}
-	g.msgs++
-	g.bytes += n
-	g.mu.Unlock()
-	return nil
+	defer g.mu.Unlock()
+	return load{g.maxMsgs - g.msgs, g.maxBytes - g.bytes}, nil
 }
 
-// leave gives back what a message took.
-func (g *inFlightLimiter) leave(n int64) {
+// enter counts messages for which awaitRoom has found room.
+func (g *inFlightLimiter) enter(l load) {
 	g.mu.Lock()
-	g.msgs--
-	g.bytes -= n
+	defer g.mu.Unlock()
+	g.msgs += l.msgs
+	g.bytes += l.bytes
+}
+
+// leave gives back what messages took.
+func (g *inFlightLimiter) leave(l load) {
+	g.mu.Lock()
+	g.msgs -= l.msgs
+	g.bytes -= l.bytes
 	// A waiter is woken at three quarters: one switch for many messages.
 	if g.room != nil && (g.msgs == 0 || g.msgs <= g.maxMsgs*3/4 && g.bytes <= g.maxBytes*3/4) {
 		close(g.room)

@@ -159,7 +159,11 @@ func (l *lane) attach(prod producer, where string, policy int, r recovery) error
 	if r.noEvidence == nil {
 		t.setHighest(state, r.highest)
 	}
-	l.prod, l.where, l.policy, l.state, l.recovery = prod, where, policy, state, r
+	l.prod = prod
+	l.where = where
+	l.state = state
+	l.recovery = r
+	l.policy.Store(int64(policy))
 	l.suspect, l.known, l.active = state.suspect.Load(), confirmed, false
 	l.schemas, l.held = schemaVersions{}, l.s.sink.holds.partition(where)
 	l.s.producers.Add(1)

@@ -187,7 +187,7 @@ func (v *schemaVersions) stamp(e *entry) bool {
 	if schema != v.lastSchema || v.lastVersion == nil {
 		v.lastSchema, v.lastVersion = schema, v.bySchema[*schema]
 	}
-	e.encoded.SchemaVersion = v.lastVersion
+	e.version = v.lastVersion
 	return v.lastVersion != nil
 }
 
@@ -226,8 +226,8 @@ func (l *lane) fetchVersion(schema *sink.Schema) bool {
 func (l *lane) firstSchema() sink.Schema {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.queue.Len() == 0 || l.queue.At(0).m.Schema == nil {
+	if l.queue.Len() == 0 || l.queue.Slot(0).m.Schema == nil {
 		return sink.Schema{}
 	}
-	return *l.queue.At(0).m.Schema
+	return *l.queue.Slot(0).m.Schema
 }

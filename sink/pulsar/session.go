@@ -95,15 +95,15 @@ func (n *session) lane(topic string, partition int32) (*lane, error) {
 	if n.last != nil && n.lastKey == key {
 		return n.last, nil
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.err != nil {
-		return nil, n.err
-	}
-	l := n.lanes[key]
+	l := n.lanes[key] // needs no lock, because only this goroutine adds lanes
 	if l == nil {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if n.err != nil {
+			return nil, n.err
+		}
 		l = &lane{s: n, topic: topic, partition: partition, where: fmt.Sprintf("%s partition %d", topic, partition),
-			lastID: -1, suspect: -1, asleep: true, wake: make(chan struct{}, 1)}
+			stagedID: -1, lastID: -1, suspect: -1, asleep: true, wake: make(chan struct{}, 1)}
 		n.lanes[key] = l
 	}
 	n.last, n.lastKey = l, key

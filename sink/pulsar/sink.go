@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"unicode/utf8"
 
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
@@ -67,7 +65,7 @@ type Sink struct {
 
 	// Only the publishing goroutine uses these.
 	accepted int64
-	entries  []entry // preallocated
+	stage    stage
 }
 
 var _ sink.SchemaStore = (*Sink)(nil)
@@ -114,106 +112,6 @@ func (s *Sink) session() (*session, error) {
 		return nil, errClosed
 	}
 	return s.current, nil
-}
-
-// Publish implements sink.Sink. After an invalid or oversized message the
-// session accepts no more, but still delivers earlier messages.
-func (s *Sink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
-	n, err := s.session()
-	if err != nil {
-		return 0, err
-	}
-	if err := s.protectKeyless(ctx); err != nil {
-		return 0, err
-	}
-	for i := range msgs {
-		if err := ctx.Err(); err != nil {
-			return i, err
-		}
-		if err := s.accept(ctx, n, &msgs[i]); err != nil {
-			return i, err
-		}
-		s.accepted++
-	}
-	return len(msgs), nil
-}
-
-func (s *Sink) accept(ctx context.Context, n *session, m *sink.Message) error {
-	select {
-	case <-n.ended:
-		return n.refuse(errEnded)
-	default:
-	}
-	l, err := n.lane(m.Topic, m.Partition)
-	if err != nil {
-		return err
-	}
-	id := m.Sequence<<subIndexBits | int64(m.SubIndex)
-	wire := wireSize(m, id)
-	err = l.check(m, id, wire)
-	if err != nil {
-		return n.refuse(err)
-	}
-	if err := s.compactor.admit(ctx, l, s.entrySize(wire)); err != nil {
-		return err
-	}
-	size := int64(m.Size())
-	if err := s.limiter.enter(ctx, n.ended, size); err != nil {
-		if err == errEnded {
-			return n.refuse(err)
-		}
-		return err
-	}
-	if len(s.entries) == 0 {
-		s.entries = make([]entry, 64)
-	}
-	e := &s.entries[0]
-	s.entries = s.entries[1:]
-	e.id, e.m, e.size, e.wire = id, m, size, wire
-	n.backend.prepare(e)
-	if err := l.push(e); err != nil {
-		s.limiter.leave(size)
-		return err
-	}
-	return nil
-}
-
-// check validates m before its ID is used. A message that the broker rejects
-// cannot be resent once a later one is stored.
-func (l *lane) check(m *sink.Message, id int64, wire int) error {
-	bad := func(fix, format string, args ...any) error {
-		return errcode.PulsarInvalidMessage.Errorf("%s, topic %s, sequence %d", fmt.Sprintf(format, args...), m.Topic, m.Sequence).WithFix(fix)
-	}
-	s := l.s.sink
-	policy := l.limitFor(wire)
-	switch {
-	case m.Size() > int(s.opt.MaxMessageBytes):
-		return s.exceedsSinkLimit(m, id)
-	case policy > 0 && s.entrySize(wire) > policy:
-		return s.exceedsTopicLimit(m, id, policy)
-	case m.Sequence < 0 || m.Sequence > maxSequence:
-		return bad("use sequences in that range", "the sequence is not between 0 and %d", int64(maxSequence))
-	case m.SubIndex > maxSubIndex:
-		return bad("raise max_message_bytes", "one change yields more than %d messages", maxSubIndex+1)
-	case id <= l.lastID:
-		// I4: the broker would drop it as a duplicate.
-		return bad("publish in sequence order", "the sequence does not increase: the previous one is %d", l.lastID>>subIndexBits)
-	case !utf8.Valid(m.Key):
-		return bad("choose a codec with text keys", "the key is not UTF-8")
-	}
-	for i := range m.Headers {
-		if h := &m.Headers[i]; !utf8.Valid(h.Value) || !utf8.ValidString(h.Name) {
-			return bad("use text headers", "header %q is not UTF-8", h.Name)
-		}
-	}
-	return nil
-}
-
-func (s *Sink) done(e *entry, err error) {
-	m := e.m
-	e.m = nil
-	m.Done(err)
-	s.limiter.leave(e.size) // after Done: with nothing in flight, no completion is under way
 }
 
 // Flush implements sink.Sink.

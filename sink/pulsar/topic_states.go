@@ -104,8 +104,8 @@ func endAfter(last wire.Position) int64 {
 func (v *clusterView) Confirmed(topic string) ownership.Confirmed { return v.s.confirmations.Of(topic) }
 
 // StoredAt records the position of a receipt.
-func (w wireReceiver) StoredAt(at wire.Position) {
-	if l, ok := w.r.(*lane); ok && l.s.sink.opt.Mirror && endAfter(at) >= 0 {
+func (l *lane) StoredAt(at wire.Position) {
+	if l.s.sink.opt.Mirror && endAfter(at) >= 0 {
 		l.s.sink.confirmations.Add(l.topic, max(l.partition, 0), ownership.Unordered, endAfter(at))
 	}
 }

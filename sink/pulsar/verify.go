@@ -204,7 +204,7 @@ func (l *lane) verifyReceipts() {
 			continue
 		}
 		l.pending = l.pending[1:]
-		l.take(t.id, t.duplicate)
+		l.take([]int64{t.id}, t.duplicate)
 	}
 }
 

@@ -19,8 +19,7 @@ const (
 // wireBackend is the backend that uses the built-in producer.
 type wireBackend struct {
 	inspector
-	s   *Sink
-	enc wire.Encoder // the publisher's own
+	s *Sink
 }
 
 func newWireBackend(s *Sink) (backend, error) {
@@ -28,7 +27,7 @@ func newWireBackend(s *Sink) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &wireBackend{s: s, inspector: inspector{c, s.opt.producerName()}, enc: wire.Encoder{Batching: s.opt.Batching}}, nil
+	return &wireBackend{s: s, inspector: inspector{c, s.opt.producerName()}}, nil
 }
 
 func (o *Options) wireClient() (*wire.Client, error) {
@@ -40,12 +39,10 @@ func (o *Options) wireClient() (*wire.Client, error) {
 	return c, nil
 }
 
-// prepare implements backend.
-func (b *wireBackend) prepare(e *entry) {
-	b.enc.Encode(&e.encoded, e.id, e.m)
-}
+// prepare implements backend. The producer encodes a message only when it sends it.
+func (b *wireBackend) prepare(*entry) {}
 
-func (b *wireBackend) open(ctx context.Context, topic string, r receiver) (producer, int64, error) {
+func (b *wireBackend) open(ctx context.Context, topic string, r wire.Receiver) (producer, int64, error) {
 	o := b.s.exclusive(topic)
 	o.Batching, o.Compression = b.s.opt.Batching, b.s.opt.Compression
 	var schema sink.Schema
@@ -56,14 +53,14 @@ func (b *wireBackend) open(ctx context.Context, topic string, r receiver) (produ
 	err := b.withSchema(ctx, topic, schema, func(s sink.Schema) (err error) {
 		o.Schema, o.SchemaType = s.Definition, s.Type
 		o.KeySchema = s.Key
-		p, err = b.wire.Open(ctx, o, wireReceiver{r})
+		p, err = b.wire.Open(ctx, o, r)
 		return err
 	})
 	if err != nil {
 		return nil, 0, err
 	}
 	b.s.opened.Store(topic, true)
-	return &wireProducer{p}, p.LastSequenceID(), nil
+	return &wireProducer{p: p}, p.LastSequenceID(), nil
 }
 
 // exclusive are the options of the one producer of a topic.
@@ -86,17 +83,22 @@ func (s *Sink) exclusive(topic string) wire.ProducerOptions {
 	}
 }
 
-type wireReceiver struct{ r receiver }
-
-func (w wireReceiver) Receipt(id int64, duplicate bool, err error) { w.r.receipt(id, duplicate, err) }
-
-type wireProducer struct{ p *wire.Producer }
-
-func (p *wireProducer) send(e *entry) {
-	m := e.encoded
-	e.encoded = wire.Message{} // entries are made in slabs: none must hold the bytes of others
-	p.p.Send(m)
+type wireProducer struct {
+	p    *wire.Producer
+	msgs []wire.Message // reused by send
 }
+
+func (p *wireProducer) send(entries []entry) {
+	p.msgs = p.msgs[:0]
+	for i := range entries {
+		e := &entries[i]
+		p.msgs = append(p.msgs, wire.Message{ID: e.id, Source: e.m, SchemaVersion: e.version})
+	}
+	p.p.Send(p.msgs...)
+	clear(p.msgs)
+}
+
+func (p *wireProducer) stop() { p.p.Stop() }
 
 func (p *wireProducer) expect(id int64) { p.p.Expect(id) }
 
@@ -134,7 +136,11 @@ func (b *wireBackend) deduplicates(ctx context.Context, topic string) (bool, err
 // receiptChan receives the result of one message.
 type receiptChan chan error
 
-func (f receiptChan) Receipt(_ int64, _ bool, err error) {
+func (f receiptChan) Receipt([]int64, bool) { f.put(nil) }
+
+func (f receiptChan) Failure(_ int64, err error) { f.put(err) }
+
+func (f receiptChan) put(err error) {
 	select {
 	case f <- err:
 	default:

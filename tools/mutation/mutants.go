@@ -49,7 +49,7 @@ var streamMutants = []mutant{
 		"crc32.ChecksumIEEE(buffered[packetPrefix:n]) == crcResidue", "crc32.ChecksumIEEE(nil) == 0", "binlog"},
 
 	{"I3", "Pulsar: what the broker calls a duplicate is looked for in the topic", "pulsar.lane.receipt",
-		"if l.verifying || l.needsProof(id, duplicate) {", "if false {", "-run TestKilledAtARefusal pulsar"},
+		"if l.verifying || l.needsProof(ids[0], duplicate) {", "if false {", "-run TestKilledAtARefusal pulsar"},
 
 	{"I9", "chunks wait for subscriptions", "snapshotter.job.storeFull",
 		"return j.throttle.full", "return false", "-run TestSnapshotWaitsForSubscriptions snapshotter"},

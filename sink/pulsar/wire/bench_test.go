@@ -15,7 +15,6 @@ import (
 func BenchmarkEntries(b *testing.B) {
 	src := &sink.Message{Key: []byte(`{"id":"12345678"}`), Value: bytes.Repeat([]byte("x"), 1075), Time: 1_700_000_000_000,
 		Headers: []sink.Header{{Name: "seq", Value: []byte("123456789012")}, {Name: "gtid", Value: bytes.Repeat([]byte("0"), 40)}, {Name: "row", Value: []byte("4711")}}}
-	var e Encoder
 	var w composer
 	var onWay queue.Queue[Message]
 	p := &Producer{fixedFields: appendText(nil, 1, "default/bench/out")}
@@ -24,9 +23,7 @@ func BenchmarkEntries(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		n++
-		var m Message
-		e.Encode(&m, int64(n)<<10, src)
-		onWay.Push(m)
+		onWay.Push(queued(int64(n)<<10, src))
 		if onWay.Len() < 1000 {
 			continue
 		}

@@ -5,6 +5,8 @@ import (
 	"hash/crc32"
 )
 
+const keepBuffer = 1 << 20 // larger buffers are not kept for the next use
+
 // fixedFields encodes the metadata that all entries of a producer share.
 func fixedFields(o *ProducerOptions) []byte {
 	b := appendText(nil, metadataProducerName, o.Name)
@@ -29,20 +31,17 @@ type composer struct {
 //	[total][command size][BaseCommand SEND][0x0e01][CRC-32C of what follows][metadata size][MessageMetadata][payload]
 func (w *composer) entry(p *Producer, pid uint64, msgs []Message, publishTime int64, limit int) (int, error) {
 	first, last := &msgs[0], &msgs[len(msgs)-1]
-	payload, plain := first.data[first.meta:], 0
+	payload, plain := first.Source.Value, 0
 	if p.o.Batching {
 		payload = nil
 		for i := range msgs {
-			plain += msgs[i].Size()
+			plain += msgs[i].size
 		}
 		if p.compression != compressNone {
 			if cap(w.raw) > keepBuffer {
 				w.raw = nil
 			}
-			w.raw = w.raw[:0]
-			for i := range msgs {
-				w.raw = append(w.raw, msgs[i].body()...)
-			}
+			w.raw = appendBatch(w.raw[:0], msgs)
 			payload = w.raw
 		}
 	} else {
@@ -73,10 +72,10 @@ func (w *composer) entry(p *Producer, pid uint64, msgs []Message, publishTime in
 	b = appendNum(b, metadataSequenceID, uint64(first.ID))
 	b = appendNum(b, metadataPublishTime, uint64(publishTime))
 	if !p.o.Batching {
-		b = append(b, first.data[:first.meta]...)
+		b = appendMetadata(b, first.Source)
 	} else {
 		// Like other clients, use the first key for the entry.
-		b = append(b, first.data[first.Size():]...)
+		b = appendEntryKey(b, first.Source)
 		b = appendNum(b, metadataNumMessagesInBatch, uint64(len(msgs)))
 		b = appendNum(b, metadataHighestSequenceID, uint64(last.ID))
 	}
@@ -89,9 +88,7 @@ func (w *composer) entry(p *Producer, pid uint64, msgs []Message, publishTime in
 	b = appendNum(b, metadataUncompressedSize, uint64(plain))
 	binary.BigEndian.PutUint32(b[checked:], uint32(len(b)-checked-4))
 	if p.o.Batching && p.compression == compressNone {
-		for i := range msgs {
-			b = append(b, msgs[i].body()...)
-		}
+		b = appendBatch(b, msgs)
 	} else {
 		b = append(b, compressed...)
 	}

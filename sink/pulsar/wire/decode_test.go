@@ -9,7 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-var decodeSample = sink.Message{Key: []byte{0xff, 1}, Value: bytes.Repeat([]byte("value"), 50),
+var decodeSample = sink.Message{Key: []byte{0xff, 1}, Schema: keyValueSchema, Value: bytes.Repeat([]byte("value"), 50),
 	Headers: []sink.Header{{Name: "seq", Value: []byte("7")}, {Name: "row", Value: []byte("0")}}}
 
 // sampleEntries returns decodeSample in every form that a producer writes.
@@ -18,9 +18,9 @@ func sampleEntries(t testing.TB) (entries []Stored) {
 		for compression := compressNone; compression <= compressSnappy; compression++ {
 			p := &Producer{compression: compression}
 			p.o.Batching = count > 1
-			encoder, msgs := Encoder{Batching: p.o.Batching}, make([]Message, count)
+			msgs := make([]Message, count)
 			for i := range msgs {
-				encoder.Encode(&msgs[i], int64(i), &decodeSample)
+				msgs[i] = queued(int64(i), &decodeSample)
 			}
 			var w composer
 			if _, err := w.entry(p, 1, msgs, 1234, defaultMaxMessage); err != nil {

@@ -26,6 +26,9 @@
 // accumulated during the previous write. A Producer has a goroutine only while it
 // reconnects. Close waits for all of them.
 //
+// A producer does not copy the messages that it queues. The writer encodes them straight
+// into its buffer, and again for a resend.
+//
 // Callers must bound the messages that they queue. Broker responses are limited
 // in size and treated as untrusted. Errors and logs never contain message content.
 package wire

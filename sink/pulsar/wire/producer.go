@@ -64,17 +64,19 @@ type ProducerOptions struct {
 	// confirmed one is then an error.
 	Deduplicates bool
 
-	// Batching packs several messages into an entry. Messages must come from an Encoder with Batching.
+	// Batching packs several messages into an entry.
 	Batching    bool
 	Compression string // none, lz4, zlib, zstd, snappy; of the payload, a batch as a whole
 }
 
-// Receiver gets receipts in send order, from one goroutine at a time. A failure
-// may come from any goroutine. It must not block or close the producer.
+// Receiver gets the results of a producer. It must not block or close the producer.
 type Receiver interface {
-	// Receipt reports that a message is persisted. An error is final for the
-	// producer; id is then the failed message, or -1.
-	Receipt(id int64, duplicate bool, err error)
+	// Receipt reports that messages are persisted. Receipts come in send order, from
+	// one goroutine at a time. ids is not empty, and is valid only during the call.
+	Receipt(ids []int64, duplicate bool)
+
+	// Failure is final for the producer, and may come from any goroutine. id is the failed message, or -1.
+	Failure(id int64, err error)
 }
 
 type state int
@@ -101,6 +103,8 @@ type Producer struct {
 	cancel      context.CancelFunc
 	wg          sync.WaitGroup
 
+	composing sync.Mutex // held while a writer may read the sources of messages; taken before mu
+
 	mu         sync.Mutex
 	state      state
 	conn       *conn // nil unless open
@@ -116,6 +120,8 @@ type Producer struct {
 	border     bool               // batching: no receipt yet since the last opening
 	alone      bool               // the entry on the wire is larger than any before, or the border's
 	ready      bool               // in the connection's list
+	stopped    bool               // see Stop
+	turnFrom   int64              // lowest id of the writer's latest turn
 
 	confirmed int64 // highest id with a receipt; -1
 	largest   int   // entry that a receipt has shown to pass, uncompressed bytes
@@ -173,16 +179,28 @@ func closeBody(id, request uint64) []byte {
 	return appendNum(b, closeRequestID, request)
 }
 
-// Send queues m, whose id must be above that of the message before, and returns. After a failure
-// or Close it does nothing.
-func (p *Producer) Send(m Message) {
+// Send queues messages, whose IDs must increase, and returns. After a failure, Stop or Close
+// it does nothing.
+func (p *Producer) Send(msgs ...Message) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.state == failed || p.state == closed {
+	if p.stopped || p.state == failed || p.state == closed {
 		return
 	}
-	p.queue.Push(m)
+	for _, m := range msgs {
+		m.size = m.batchedSize()
+		p.queue.Push(m)
+	}
 	p.wakeWriter()
+}
+
+// Stop ends all sending, also after a reconnect. When it returns, the producer no longer reads
+// the source of any message. It may be called from any goroutine, including by the Receiver.
+func (p *Producer) Stop() {
+	p.mu.Lock()
+	p.stopped = true
+	p.mu.Unlock()
+	p.awaitTurn()
 }
 
 // fail ends the producer with an error. It may be called more than once.
@@ -201,7 +219,7 @@ func (p *Producer) fail(id int64, err error) {
 	if n != nil {
 		p.abandon(n, pid)
 	}
-	p.r.Receipt(id, false, err)
+	p.r.Failure(id, err)
 }
 
 // Close releases the producer name. It drops unsent messages and waits for
@@ -234,5 +252,6 @@ func (p *Producer) Close() {
 	p.dropConnection()
 	p.queue.Clear()
 	p.mu.Unlock()
+	p.awaitTurn()
 	p.wg.Wait()
 }

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -54,16 +55,27 @@ func (p *Producer) receipt(n *conn, r *reader, id uint64, seq int64, duplicate b
 		p.reopens = 0
 	}
 	last := p.last
+	ofLatestTurn := p.confirmed >= p.turnFrom
 	needsProbe := p.skipped > 0 && p.entries.Len() == 0
 	if p.sent < p.queue.Len() || needsProbe {
 		p.wakeWriter()
 	}
 	p.mu.Unlock()
+	if ofLatestTurn {
+		p.awaitTurn() // a faulty broker may confirm an entry that is still being written
+	}
 	if tracker, ok := p.r.(interface{ StoredAt(Position) }); ok && !duplicate {
 		tracker.StoredAt(r.id.position())
 	}
-	for _, id := range r.done {
-		p.r.Receipt(id, duplicate || id <= last, nil)
+	duplicates := count
+	if !duplicate {
+		duplicates, _ = slices.BinarySearch(r.done, last+1)
+	}
+	if duplicates > 0 {
+		p.r.Receipt(r.done[:duplicates], true)
+	}
+	if duplicates < count {
+		p.r.Receipt(r.done[duplicates:], false)
 	}
 }
 

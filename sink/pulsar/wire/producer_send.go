@@ -38,7 +38,7 @@ func (p *Producer) plan(l *plan) {
 			p.conn.enqueue(p) // others first
 			return
 		}
-		n, size := 1, p.queue.Slot(p.sent).Size()
+		n, size := 1, p.queue.Slot(p.sent).size
 		if p.o.Batching {
 			if n, size = p.batch(); n == 0 {
 				break
@@ -70,18 +70,41 @@ func (l *plan) clear() {
 
 // fill writes what p has to send now. It is called by n's writer only.
 func (p *Producer) fill(n *conn, w *composer, l *plan) {
+	if id, err := p.compose(n, w, l); err != nil {
+		p.fail(id, err) // I3: nothing after it is sent, so its id is not used up
+	}
+}
+
+// awaitTurn returns when the writer's current turn has ended, if there is one.
+//
+// The writer reads the sources of messages without p.mu, so that compression does not
+// block Send. Their owner reuses them as soon as they are done. For example, a session may
+// fail and complete message 7 while the writer is copying it. The broker would then store
+// another row under that ID. So whoever releases a message first excludes it from later turns,
+// under p.mu, and then waits here.
+func (p *Producer) awaitTurn() {
+	p.composing.Lock()
+	defer p.composing.Unlock()
+}
+
+// compose performs one turn. With an error, it returns the ID of the entry that cannot be sent.
+func (p *Producer) compose(n *conn, w *composer, l *plan) (int64, error) {
+	p.composing.Lock()
+	defer p.composing.Unlock()
 	l.msgs, l.entries = l.msgs[:0], l.entries[:0]
 	p.mu.Lock()
 	p.ready = false
-	if p.conn != n || p.state != open {
+	if p.conn != n || p.state != open || p.stopped {
 		p.mu.Unlock()
-		return
+		return -1, nil
 	}
 	p.plan(l)
+	if len(l.msgs) > 0 {
+		p.turnFrom = l.msgs[0].ID
+	}
 	id := p.id
 	p.mu.Unlock()
 	killpoint.Hit("wire.send")
-	// The messages are immutable, so the lock is not needed to write them.
 	now := time.Now().UnixMilli()
 	at := 0
 	for _, e := range l.entries {
@@ -93,11 +116,10 @@ func (p *Producer) fill(n *conn, w *composer, l *plan) {
 				Message: fmt.Sprintf("an entry of %d bytes exceeds the broker's maxMessageSize of %d", size, n.maxMessage)}
 		}
 		if err != nil {
-			// I3: nothing after it is sent, so its id is not used up.
-			p.fail(msgs[0].ID, err)
-			return
+			return msgs[0].ID, err
 		}
 	}
+	return -1, nil
 }
 
 // batch returns how many messages the next entry takes, and their size; 0 if it has to
@@ -111,13 +133,15 @@ func (p *Producer) batch() (n, size int) {
 			return 0, 0
 		}
 		p.alone = true
-		return 1, p.queue.Slot(p.sent).Size()
+		return 1, p.queue.Slot(p.sent).size
 	}
-	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-len(p.fixedFields)-int(p.queue.Slot(p.sent).key)-64)
-	full, version := false, p.queue.Slot(p.sent).SchemaVersion
+	first := p.queue.Slot(p.sent)
+	metadata := len(p.fixedFields) + keySize(metadataPartitionKeyB64Encoded, first.Source) + 64
+	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-metadata)
+	full, version := false, first.SchemaVersion
 	for n < waiting && n < batchMessages {
 		m := p.queue.Slot(p.sent + n)
-		s := m.Size()
+		s := m.size
 		if n > 0 && (size+s > limit || m.SchemaVersion != version) {
 			full = true
 			break

@@ -32,26 +32,41 @@ type recorder struct {
 	dups   int
 	failID int64
 	err    error
+
+	confirmed func(id int64) // may be nil
 }
 
 func newRecorder() *recorder { return &recorder{change: make(chan struct{}, 1), failID: -2} }
 
-func (r *recorder) Receipt(id int64, duplicate bool, err error) {
+func (r *recorder) Receipt(ids []int64, duplicate bool) {
+	defer r.changed()
 	r.mu.Lock()
-	switch {
-	case err != nil:
-		r.failID, r.err = id, err
-	case r.err != nil:
+	defer r.mu.Unlock()
+	if r.err != nil {
 		panic("a receipt after the failure")
-	case len(r.ids) > 0 && id <= r.ids[len(r.ids)-1]:
-		panic(fmt.Sprintf("a receipt for %d after %d", id, r.ids[len(r.ids)-1]))
-	default:
+	}
+	for _, id := range ids {
+		if len(r.ids) > 0 && id <= r.ids[len(r.ids)-1] {
+			panic(fmt.Sprintf("a receipt for %d after %d", id, r.ids[len(r.ids)-1]))
+		}
 		r.ids = append(r.ids, id)
 		if duplicate {
 			r.dups++
 		}
+		if r.confirmed != nil {
+			r.confirmed(id)
+		}
 	}
-	r.mu.Unlock()
+}
+
+func (r *recorder) Failure(id int64, err error) {
+	defer r.changed()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failID, r.err = id, err
+}
+
+func (r *recorder) changed() {
 	select {
 	case r.change <- struct{}{}:
 	default:
@@ -104,10 +119,9 @@ func (r *recorder) failure(t testing.TB) (int64, error) {
 }
 
 type session struct {
-	c   *Client
-	p   *Producer
-	r   *recorder
-	enc Encoder
+	c *Client
+	p *Producer
+	r *recorder
 }
 
 func (s *session) close() {
@@ -141,7 +155,6 @@ func start(t testing.TB, b *broker, edit func(*ProducerOptions)) *session {
 	if edit != nil {
 		edit(&o)
 	}
-	s.enc.Batching = o.Batching
 	var err error
 	for {
 		if s.p, err = s.c.Open(within(t), o, s.r); err == nil {
@@ -159,9 +172,7 @@ func batched(o *ProducerOptions) { o.Batching = true }
 
 func (s *session) send(first, last int64) {
 	for id := first; id <= last; id++ {
-		var m Message
-		s.enc.Encode(&m, id, &sink.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "value %d", id), Time: id})
-		s.p.Send(m)
+		s.p.Send(Message{ID: id, Source: &sink.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "value %d", id), Time: id}})
 	}
 }
 
@@ -221,10 +232,10 @@ func TestOrderAndCompression(t *testing.T) {
 					shrunk++
 				}
 			}
-			if s.enc.Batching && codec != "none" && shrunk == 0 {
+			if s.p.o.Batching && codec != "none" && shrunk == 0 {
 				t.Error("no batch was compressed")
 			}
-			if n := len(b.entries(topic)); s.enc.Batching && n > 1500 {
+			if n := len(b.entries(topic)); s.p.o.Batching && n > 1500 {
 				t.Errorf("%d entries: batches do not form", n)
 			}
 		})
@@ -236,14 +247,11 @@ func TestContent(t *testing.T) {
 	s := start(t, b, nil)
 	defer s.close()
 	src := sink.Message{Key: []byte("k"), Value: nil, Time: 77, Headers: []sink.Header{{Name: "a", Value: []byte("1")}, {Name: "名", Value: nil}}}
-	var m Message
-	s.enc.Encode(&m, 5, &src)
-	if got := headers(m.data[:m.meta]); len(got) != 2 || got["a"] != "1" || got["名"] != "" {
+	if got := headers(appendMetadata(nil, &src)); len(got) != 2 || got["a"] != "1" || got["名"] != "" {
 		t.Errorf("headers are %v", got)
 	}
-	s.p.Send(m)
-	s.enc.Encode(&m, 6, &sink.Message{Key: []byte{0xff, 0x00}, Value: []byte{}})
-	s.p.Send(m)
+	s.p.Send(Message{ID: 5, Source: &src})
+	s.p.Send(Message{ID: 6, Source: &sink.Message{Key: []byte{0xff, 0x00}, Value: []byte{}, Schema: keyValueSchema}})
 	s.r.wait(t, 6)
 	es := b.entries(topic)
 	if e := es[0]; string(e.meta.bytes(6)) != "k" || e.meta.uint(12) != 77 || e.meta.uint(25) != 1 || e.payloads[0] != "" {
@@ -371,9 +379,7 @@ func TestStragglerMovesTheBorder(t *testing.T) {
 	s := start(t, b, batched)
 	defer s.close()
 	for id := range int64(500) { // so that it knows of large batches that they pass
-		var m Message
-		s.enc.Encode(&m, id+1, &sink.Message{Value: make([]byte, 1024)})
-		s.p.Send(m)
+		s.p.Send(NewMessage(id+1, make([]byte, 1024)))
 	}
 	s.r.wait(t, 500)
 	unreachable, late := true, false
@@ -508,9 +514,7 @@ func TestTooLarge(t *testing.T) {
 		defer s.close()
 		s.send(1, 100)
 		s.r.wait(t, 100)
-		var m Message
-		s.enc.Encode(&m, 101, &sink.Message{Value: make([]byte, 2000)})
-		s.p.Send(m)
+		s.p.Send(NewMessage(101, make([]byte, 2000)))
 		s.send(102, 110)
 		id, err := s.r.failure(t)
 		if id != 101 || !Refused(err) || !strings.Contains(err.Error(), topic) || !strings.Contains(err.Error(), b.addr) || !strings.Contains(err.Error(), "maxMessageSize") {
@@ -529,9 +533,7 @@ func TestTopicLimitCutsBatches(t *testing.T) {
 	s.send(1, 2000)
 	s.r.wait(t, 2000)
 	checkIDs(t, b.ids(topic), 1, 2000)
-	var m Message
-	s.enc.Encode(&m, 2001, &sink.Message{Value: make([]byte, 400)})
-	s.p.Send(m)
+	s.p.Send(NewMessage(2001, make([]byte, 400)))
 	s.send(2002, 2010)
 	id, err := s.r.failure(t)
 	if id != 2001 || !Refused(err) {

@@ -131,11 +131,18 @@ func (g *Register) produce(ctx context.Context, writer, value string) error {
 // receiptChan receives the result of one message.
 type receiptChan chan error
 
-func (c receiptChan) Receipt(_ int64, duplicate bool, err error) {
+func (c receiptChan) Receipt(_ []int64, duplicate bool) {
+	var err error
 	// A duplicate may not be in the topic, so Write must not release the previous value.
 	if duplicate {
 		err = errDeduplicated
 	}
+	c.put(err)
+}
+
+func (c receiptChan) Failure(_ int64, err error) { c.put(err) }
+
+func (c receiptChan) put(err error) {
 	select {
 	case c <- err:
 	default:

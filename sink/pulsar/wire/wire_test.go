@@ -46,17 +46,26 @@ func testProducer(batching bool, codec string) *Producer {
 	return &Producer{o: ProducerOptions{Topic: topic, Name: "prod/shop/orders", Batching: batching}, fixedFields: appendText(nil, 1, "prod/shop/orders"), compression: typ}
 }
 
-func samples(e *Encoder) []Message {
+var keyValueSchema = &sink.Schema{Key: sink.KeySchema{Type: sink.StringSchema}}
+
+// queued returns a message as Send queues it.
+func queued(id int64, src *sink.Message) Message {
+	m := Message{ID: id, Source: src}
+	m.size = m.batchedSize()
+	return m
+}
+
+func samples() []Message {
 	srcs := []sink.Message{
 		{Key: []byte("1"), Value: []byte(`{"id":1,"note":"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"}`), Time: 1_700_000_000_000,
 			Headers: []sink.Header{{Name: "seq", Value: []byte("7")}, {Name: "gtid", Value: []byte("3e11fa47-71ca-11e1-9e33-c80aa9429562:5")}}},
 		{Key: []byte("2"), Time: 1_700_000_000_001}, // tombstone
 		{Value: []byte{}}, // neither key nor anything else
-		{Key: []byte{0xff, 1}, Value: []byte("binary key"), Time: 1_700_000_000_002}, // base64
+		{Key: []byte{0xff, 1}, Value: []byte("binary key"), Time: 1_700_000_000_002, Schema: keyValueSchema}, // base64
 	}
 	msgs := make([]Message, len(srcs))
 	for i := range srcs {
-		e.Encode(&msgs[i], int64(7+i)<<10, &srcs[i])
+		msgs[i] = queued(int64(7+i)<<10, &srcs[i])
 	}
 	return msgs
 }
@@ -64,17 +73,15 @@ func samples(e *Encoder) []Message {
 func TestGoldenEntries(t *testing.T) {
 	const now = 1_800_000_000_000
 	var w composer
-	var e Encoder
-	for _, m := range samples(&e) {
+	for _, m := range samples() {
 		if _, err := w.entry(testProducer(false, "none"), 3, []Message{m}, now, 1<<20); err != nil {
 			t.Fatal(err)
 		}
 	}
 	golden(t, "unbatched", w.buf)
 	w.buf = nil
-	b := Encoder{Batching: true}
 	for _, codec := range []string{"none", "lz4"} {
-		if _, err := w.entry(testProducer(true, codec), 3, samples(&b), now, 1<<20); err != nil {
+		if _, err := w.entry(testProducer(true, codec), 3, samples(), now, 1<<20); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -91,8 +98,7 @@ func TestGoldenCommands(t *testing.T) {
 // An entry above the limit leaves nothing behind.
 func TestEntryAboveLimit(t *testing.T) {
 	var w composer
-	var e Encoder
-	msgs := samples(&e)
+	msgs := samples()
 	p := testProducer(false, "none")
 	if _, err := w.entry(p, 3, msgs[:1], 1, 1<<20); err != nil {
 		t.Fatal(err)
@@ -103,48 +109,38 @@ func TestEntryAboveLimit(t *testing.T) {
 	}
 }
 
-// Messages share chunks, and none reaches into another.
-func TestEncoderChunks(t *testing.T) {
-	for _, batching := range []bool{false, true} {
-		e := Encoder{Batching: batching}
-		var msgs []Message
-		var want []string
-		for i := range 3000 {
-			value := strings.Repeat(string(rune('a'+i%26)), 1+i*37%5000)
-			if i%500 == 0 {
-				value = strings.Repeat("L", chunkBytes+i)
-			}
-			var m Message
-			e.Encode(&m, int64(i), &sink.Message{Key: []byte(value[:1]), Value: []byte(value)})
-			msgs, want = append(msgs, m), append(want, value)
+// A batch's metadata announces the size of its payload before that is written.
+func TestBatchedSize(t *testing.T) {
+	msgs := samples()
+	for _, n := range []int{0, 1, 95, 96, 123, 124, 127, 128, 20_000} {
+		text := bytes.Repeat([]byte("x"), n)
+		for _, schema := range []*sink.Schema{nil, keyValueSchema} {
+			src := &sink.Message{Key: text, Value: text, Time: int64(n), Schema: schema, Headers: []sink.Header{{Value: text}, {Name: string(text)}}}
+			msgs = append(msgs, queued(int64(n)<<20, src))
 		}
-		for i := range msgs {
-			if got := string(msgs[i].body()[msgs[i].meta:]); got != want[i] {
-				t.Fatalf("message %d: %.20q, want %.20q", i, got, want[i])
-			}
-			if batching != (msgs[i].key > 0) {
-				t.Fatalf("message %d: key %d", i, msgs[i].key)
-			}
+	}
+	for i, m := range msgs {
+		if got := len(appendBatch(nil, []Message{m})); got != m.size {
+			t.Errorf("message %d takes %d bytes, not %d", i, got, m.size)
 		}
 	}
 }
 
 func TestEncodeAllocations(t *testing.T) {
-	e := Encoder{Batching: true}
 	src := sink.Message{Key: []byte("12345678"), Value: bytes.Repeat([]byte("x"), 250), Headers: []sink.Header{{Name: "seq", Value: []byte("1")}}}
 	var w composer
 	p := testProducer(true, "none")
 	msgs := make([]Message, 100)
 	n := testing.AllocsPerRun(100, func() {
 		for i := range msgs {
-			e.Encode(&msgs[i], int64(i), &src)
+			msgs[i] = queued(int64(i), &src)
 		}
 		w.buf = w.buf[:0]
 		if _, err := w.entry(p, 1, msgs, 1, 1<<20); err != nil {
 			t.Fatal(err)
 		}
 	})
-	if n > 2 { // a chunk now and then
+	if n > 0 {
 		t.Errorf("%v allocations for 100 messages", n)
 	}
 }
@@ -228,11 +224,8 @@ func FuzzHandle(f *testing.F) {
 			p.c, p.r, p.ctx, p.cancel = c, newRecorder(), c.ctx, c.cancel
 			p.state, p.conn, p.id, p.last, p.probe, p.confirmed, p.refused, p.batchCap = open, n, 1, 2, -1, -1, -1, batchBytes
 			n.producers[1] = p
-			e := Encoder{Batching: batching}
 			for id := range int64(5) {
-				var m Message
-				e.Encode(&m, id+1, &sink.Message{Value: []byte("v")})
-				p.Send(m)
+				p.Send(NewMessage(id+1, []byte("v")))
 			}
 			var w composer
 			var l plan
@@ -253,7 +246,7 @@ func TestHeaderLengths(t *testing.T) {
 	for _, n := range []int{0, 1, 60, 63, 119, 120, 121, 122, 123, 124, 127, 128, 129, 20_000} {
 		for _, h := range []sink.Header{{Name: "seq", Value: bytes.Repeat([]byte("v"), n)}, {Name: strings.Repeat("n", n), Value: []byte("val")}, {Name: strings.Repeat("n", n), Value: bytes.Repeat([]byte("v"), n)}} {
 			var f, pair fields
-			if err := f.parse(appendHeader(nil, 4, &h)); err != nil {
+			if err := f.parse(appendHeaders(nil, 4, []sink.Header{h})); err != nil {
 				t.Fatal(err)
 			}
 			if err := pair.parse(f.bytes(4)); err != nil || string(pair.bytes(1)) != h.Name || !bytes.Equal(pair.bytes(2), h.Value) {

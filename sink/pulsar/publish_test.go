@@ -1,0 +1,29 @@
+package pulsar
+
+import (
+	"testing"
+
+	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/sinktest"
+)
+
+// The built-in producer reads a message until it is stopped, and the owner reuses a message that has failed.
+func TestProducerStopsBeforeMessagesFail(t *testing.T) {
+	cl := newCluster()
+	s := opened(t, cl, nil)
+	cl.set(func() { cl.fate = on(5, failed) })
+	r := sinktest.NewRecorder(func(m *sink.Message, err error) {
+		cl.set(func() {
+			if err != nil && cl.topic(topic).stopped == 0 {
+				t.Errorf("message %d has failed while its producer may still send it", m.Sequence)
+			}
+		})
+	})
+	n, _ := s.Publish(limit(t), sinktest.Messages(r, topic, 0, 1, 10))
+	if err := r.Wait(limit(t), n); err != nil {
+		t.Fatal(err)
+	}
+	if _, failed := r.Count(); failed == 0 {
+		t.Error("nothing failed")
+	}
+}
