@@ -2,9 +2,6 @@ package pulsar
 
 import (
 	"context"
-	"encoding/base64"
-
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -98,32 +95,8 @@ type entry struct {
 	id   int64 // the broker's sequence id
 	m    *sink.Message
 	size int64 // payload bytes, as counted by the limiter
-	wire int   // bytes of the entry that grow with the message; see wireSize
+	wire int   // bytes of the entry that grow with the message; see wire.Size
 
 	message any                 // filled by the client's prepare
 	version *wire.SchemaVersion // see schemaVersions.stamp
 }
-
-// wireSize returns the size of a message's metadata and payload as the broker
-// sees them without compression, less what is the same for all messages of a
-// producer (PulsarApi.proto, MessageMetadata). Of two messages of a lane the
-// one with the larger wireSize is the larger on the wire.
-func wireSize(m *sink.Message, id int64) int {
-	n := protowire.SizeBytes(len(m.Value)) + protowire.SizeVarint(uint64(id))
-	if m.Value == nil {
-		n += 3 // null_value
-	}
-	if len(m.Key) > 0 && m.Schema.IsKeyValue() {
-		n += field(base64.StdEncoding.EncodedLen(len(m.Key))) + 3 // partition_key_b64_encoded
-	} else if len(m.Key) > 0 {
-		n += field(len(m.Key))
-	}
-	for i := range m.Headers {
-		h := &m.Headers[i]
-		n += field(field(len(h.Name)) + field(len(h.Value)))
-	}
-	return n
-}
-
-// field is the size of a length-delimited protobuf field with a small number.
-func field(n int) int { return 1 + protowire.SizeBytes(n) }

@@ -128,7 +128,8 @@ func (l *lane) Failure(id int64, err error) {
 	}
 	e := l.find(id)
 	followed := l.sent > 0 && l.queue.Slot(l.sent-1).id > id
-	overtaken := followed && wire.Refused(err) || wire.Spent(err)
+	refusedTooLate := followed && wire.Refused(err)
+	overtaken := refusedTooLate || wire.Spent(err)
 	state := l.state
 	l.mu.Unlock()
 	if l.s.closing.Load() {

@@ -26,7 +26,7 @@ func (s *Sink) MessageLimit(ctx context.Context, topic string) (int, error) {
 	err = s.retryOutage(ctx, "cannot read the size limit of topic "+topic, func(backend) error {
 		switch policy, err := s.admin.maxMessageSize(ctx, name); {
 		case err == nil && policy > 0:
-			limit = min(limit, policy-metadataRoom-len(s.opt.producerName()))
+			limit = min(limit, policy-s.entryOverhead)
 		case isDenied(err):
 			s.warnLimitDenied.Do(func() {
 				logonce.Warn(s.opt.Logger, "pulsar: not allowed to read topic size limits", "topic", topic, "error", err,
@@ -63,15 +63,15 @@ func (s *Sink) exceedsSinkLimit(m *sink.Message, id int64) error {
 	return err
 }
 
-// entrySize returns what counts toward a topic's limit, for a result of wireSize.
-func (s *Sink) entrySize(wire int) int { return wire + metadataRoom + len(s.opt.producerName()) }
+// entrySize returns what counts toward a topic's limit, for a result of wire.Size.
+func (s *Sink) entrySize(wire int) int { return wire + s.entryOverhead }
 
 // exceedsTopicLimit returns the error for a message above its topic's maxMessageSize.
 func (s *Sink) exceedsTopicLimit(m *sink.Message, id int64, limit int) error {
 	topic := m.Topic
 	err := tooLarge(id, fmt.Sprintf("%d bytes, the topic's maxMessageSize is %d including metadata, topic %s, sequence %d", m.Size(), limit, topic, m.Sequence), topicSizeFix)
-	err.Excess = &sink.Excess{Size: s.entrySize(wireSize(m, id)), Limit: limit, Rejects: func(later *sink.Message) (int, bool) {
-		size := s.entrySize(wireSize(later, id))
+	err.Excess = &sink.Excess{Size: s.entrySize(wire.Size(m, id)), Limit: limit, Rejects: func(later *sink.Message) (int, bool) {
+		size := s.entrySize(wire.Size(later, id))
 		return size, size > limit && later.Topic == topic
 	}}
 	return err

@@ -2,12 +2,15 @@ package pulsar
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"unicode/utf8"
 
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/bytetable"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
 // stage groups accepted messages by lane, so that the locks of the limiter, a lane and its producer
@@ -92,7 +95,7 @@ func (s *Sink) accept(ctx context.Context, n *session, m *sink.Message) error {
 		return err
 	}
 	id := m.Sequence<<subIndexBits | int64(m.SubIndex)
-	e := entry{id: id, m: m, size: int64(m.Size()), wire: wireSize(m, id)}
+	e := entry{id: id, m: m, size: int64(m.Size()), wire: wire.Size(m, id)}
 	if err := l.check(&e); err != nil {
 		return n.refuse(err)
 	}
@@ -134,6 +137,8 @@ func (l *lane) check(e *entry) error {
 	case id <= l.stagedID:
 		// I4: the broker would drop it as a duplicate.
 		return bad("publish in sequence order", "the sequence does not increase: the previous one is %d", l.stagedID>>subIndexBits)
+	case hasOnlyASCIIMetadata(m):
+		return nil
 	case !utf8.Valid(m.Key):
 		return bad("choose a codec with text keys", "the key is not UTF-8")
 	}
@@ -143,4 +148,33 @@ func (l *lane) check(e *entry) error {
 		}
 	}
 	return nil
+}
+
+// hasOnlyASCIIMetadata reports whether the key and the headers are ASCII. For such short
+// texts, that is much faster than to validate each as UTF-8.
+func hasOnlyASCIIMetadata(m *sink.Message) bool {
+	bits := orBytes(m.Key)
+	for i := range m.Headers {
+		h := &m.Headers[i]
+		bits |= orBytes(h.Value)
+		for j := range len(h.Name) {
+			bits |= uint64(h.Name[j])
+		}
+	}
+	return bits&bytetable.HighBits == 0
+}
+
+// orBytes returns a word into one of whose bytes each byte of b is ORed.
+func orBytes(b []byte) (bits uint64) {
+	if len(b) < 8 {
+		for _, c := range b {
+			bits |= uint64(c)
+		}
+		return bits
+	}
+	bits = binary.LittleEndian.Uint64(b[len(b)-8:])
+	for ; len(b) > 8; b = b[8:] {
+		bits |= binary.LittleEndian.Uint64(b)
+	}
+	return bits
 }

@@ -1,6 +1,7 @@
 package pulsar
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/sink"
@@ -25,5 +26,21 @@ func TestProducerStopsBeforeMessagesFail(t *testing.T) {
 	}
 	if _, failed := r.Count(); failed == 0 {
 		t.Error("nothing failed")
+	}
+}
+
+func TestEveryByteOfTheMetadataIsChecked(t *testing.T) {
+	for size := range 26 {
+		for at := -1; at < size; at++ {
+			text := bytes.Repeat([]byte{0x7f}, size)
+			if at >= 0 {
+				text[at] = 0x80
+			}
+			for i, m := range []*sink.Message{{Key: text}, {Headers: []sink.Header{{}, {Value: text}}}, {Headers: []sink.Header{{Name: string(text)}, {}}}} {
+				if got := hasOnlyASCIIMetadata(m); got != (at < 0) {
+					t.Errorf("message %d with %q: ASCII is %t", i, text, got)
+				}
+			}
+		}
 	}
 }

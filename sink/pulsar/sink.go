@@ -30,6 +30,8 @@ type Sink struct {
 	claims  claimCache
 	holds   holdManager
 
+	entryOverhead int // see entrySize
+
 	compactor     compactor
 	keyless       keylessTopics
 	throttle      throttle
@@ -87,6 +89,7 @@ func New(o Options) (*Sink, error) {
 }
 
 func (s *Sink) start() error {
+	s.entryOverhead = metadataRoom + len(s.opt.producerName())
 	s.limiter = inFlightLimiter{maxMsgs: s.opt.maxMessages, maxBytes: s.opt.Window}
 	s.topics, s.checked = map[string]*topicInfo{}, map[string]bool{}
 	s.tracker = newTracker()

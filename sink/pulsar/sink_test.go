@@ -430,22 +430,6 @@ func TestTopicNames(t *testing.T) {
 	}
 }
 
-func TestWireSize(t *testing.T) {
-	small := &sink.Message{Value: []byte("v")}
-	for name, larger := range map[string]*sink.Message{
-		"value":  {Value: []byte("vv")},
-		"key":    {Value: []byte("v"), Key: []byte("k")},
-		"header": {Value: []byte("v"), Headers: []sink.Header{{Name: "n"}}},
-	} {
-		if wireSize(larger, 1) <= wireSize(small, 1) {
-			t.Errorf("%s adds nothing", name)
-		}
-	}
-	if d := wireSize(small, 1<<40) - wireSize(small, 1<<20); d != 3 {
-		t.Errorf("a longer id adds %d bytes, want 3", d)
-	}
-}
-
 func BenchmarkPublish(b *testing.B) {
 	cl := newCluster()
 	s := opened(b, cl, nil)

@@ -92,7 +92,7 @@ func (p *wireProducer) send(entries []entry) {
 	p.msgs = p.msgs[:0]
 	for i := range entries {
 		e := &entries[i]
-		p.msgs = append(p.msgs, wire.Message{ID: e.id, Source: e.m, SchemaVersion: e.version})
+		p.msgs = append(p.msgs, wire.Message{ID: e.id, Source: e.m, Size: e.wire, SchemaVersion: e.version})
 	}
 	p.p.Send(p.msgs...)
 	clear(p.msgs)

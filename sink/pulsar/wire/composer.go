@@ -35,7 +35,7 @@ func (w *composer) entry(p *Producer, pid uint64, msgs []Message, publishTime in
 	if p.o.Batching {
 		payload = nil
 		for i := range msgs {
-			plain += msgs[i].size
+			plain += msgs[i].Size
 		}
 		if p.compression != compressNone {
 			if cap(w.raw) > keepBuffer {

@@ -17,15 +17,36 @@ type Message struct {
 	// [Producer.Stop] or [Producer.Close] returns. Its key must be UTF-8 unless the key has a schema.
 	Source *sink.Message
 
+	Size int // the result of [Size]; Send replaces it with the size in a batch
+
 	// SchemaVersion may be nil. Only messages with the same pointer share a batch.
 	SchemaVersion *SchemaVersion
-
-	size int // in a batch; set by Send
 }
 
 // NewMessage returns a message with nothing but a payload.
 func NewMessage(id int64, payload []byte) Message {
-	return Message{ID: id, Source: &sink.Message{Value: payload}}
+	src := &sink.Message{Value: payload}
+	return Message{ID: id, Source: src, Size: Size(src, id)}
+}
+
+// Size returns the size of a message's metadata and payload as the broker
+// sees them without compression, less what is the same for all messages of a
+// producer (PulsarApi.proto, MessageMetadata). Of two messages of a producer the
+// one with the larger Size is the larger on the wire.
+func Size(m *sink.Message, id int64) int {
+	n := protowire.SizeBytes(len(m.Value)) + protowire.SizeVarint(uint64(id)) + entryKeySize(m)
+	if m.Value == nil {
+		n += 3 // null_value
+	}
+	for i := range m.Headers {
+		h := &m.Headers[i]
+		if size := shortHeaderSize(h); size < 1<<7 {
+			n += 2 + size
+		} else {
+			n += 1 + protowire.SizeBytes(headerSize(h))
+		}
+	}
+	return n
 }
 
 // appendMetadata appends the fields of MessageMetadata that describe an unbatched message.
@@ -65,19 +86,19 @@ func appendBatch(b []byte, msgs []Message) []byte {
 	return b
 }
 
-// batchedSize returns the number of bytes that m adds to a batch. All tags take one byte.
+// batchedSize returns the number of bytes that m adds to a batch. That is its Size, with the
+// parts that it omits, and with tags of one byte for the two flags.
 func (m *Message) batchedSize() int {
 	src := m.Source
-	size := 4 + 1 + protowire.SizeBytes(len(src.Value)) + 1 + protowire.SizeVarint(uint64(m.ID))
-	for i := range src.Headers {
-		size += 1 + protowire.SizeBytes(headerSize(&src.Headers[i]))
-	}
-	size += keySize(singlePartitionKeyB64Encoded, src)
+	size := m.Size + 4 + 2 // the metadata size, and the tags of payload_size and sequence_id
 	if src.Time > 0 {
 		size += 1 + protowire.SizeVarint(uint64(src.Time))
 	}
 	if src.Value == nil {
-		size += 2
+		size--
+	}
+	if len(src.Key) > 0 && src.Schema.IsKeyValue() {
+		size--
 	}
 	return size
 }
@@ -87,7 +108,7 @@ func appendHeaders(b []byte, n protowire.Number, headers []sink.Header) []byte {
 	tag := byte(n<<3 | lengthDelimited)
 	for i := range headers {
 		h := &headers[i]
-		if size := 4 + len(h.Name) + len(h.Value); size < 1<<7 { // all lengths are of one byte
+		if size := shortHeaderSize(h); size < 1<<7 {
 			b = append(b, tag, byte(size), propertyKey<<3|lengthDelimited, byte(len(h.Name)))
 			b = append(append(b, h.Name...), propertyValue<<3|lengthDelimited, byte(len(h.Value)))
 			b = append(b, h.Value...)
@@ -104,6 +125,9 @@ func appendHeaders(b []byte, n protowire.Number, headers []sink.Header) []byte {
 func headerSize(h *sink.Header) int {
 	return 2 + protowire.SizeBytes(len(h.Name)) + protowire.SizeBytes(len(h.Value))
 }
+
+// shortHeaderSize equals headerSize if it is below 128, because all lengths then take one byte.
+func shortHeaderSize(h *sink.Header) int { return 4 + len(h.Name) + len(h.Value) }
 
 // appendEntryKey appends the key as fields of MessageMetadata.
 func appendEntryKey(b []byte, m *sink.Message) []byte {
@@ -125,13 +149,13 @@ func appendKey(b []byte, n, flag protowire.Number, m *sink.Message) []byte {
 	return appendBool(b, flag, true)
 }
 
-// keySize returns the number of bytes that appendKey appends.
-func keySize(flag protowire.Number, m *sink.Message) int {
+// entryKeySize returns the number of bytes that appendEntryKey appends.
+func entryKeySize(m *sink.Message) int {
 	switch {
 	case len(m.Key) == 0:
 		return 0
 	case !m.Schema.IsKeyValue():
 		return 1 + protowire.SizeBytes(len(m.Key))
 	}
-	return 1 + protowire.SizeBytes(base64.StdEncoding.EncodedLen(len(m.Key))) + protowire.SizeTag(flag) + 1
+	return 1 + protowire.SizeBytes(base64.StdEncoding.EncodedLen(len(m.Key))) + 3 // partition_key_b64_encoded
 }

@@ -126,6 +126,7 @@ type Producer struct {
 	confirmed int64 // highest id with a receipt; -1
 	largest   int   // entry that a receipt has shown to pass, uncompressed bytes
 	batchCap  int   // of an entry of several messages
+	batchRoom int   // bytes that the next batch lacks, if the writer has found it too small
 	checksums int   // errors of checksum in a row
 	reopens   int   // openings since the last receipt
 	refused   int64 // id of an entry that the broker has not stored, though what followed it may be; -1: none
@@ -188,7 +189,8 @@ func (p *Producer) Send(msgs ...Message) {
 		return
 	}
 	for _, m := range msgs {
-		m.size = m.batchedSize()
+		m.Size = m.batchedSize()
+		p.batchRoom -= m.Size
 		p.queue.Push(m)
 	}
 	p.wakeWriter()

@@ -9,10 +9,17 @@ import (
 
 // wakeWriter puts p into its connection's list unless it is there. p.mu is held.
 func (p *Producer) wakeWriter() {
-	if p.conn != nil && !p.ready && p.queue.Len() > 0 {
+	if p.conn != nil && !p.ready && p.queue.Len() > 0 && !p.batchGrows() {
 		p.ready = true
 		p.conn.enqueue(p)
 	}
+}
+
+// batchGrows reports that the writer would only find the next batch still too small. A receipt
+// ends that, at the latest. p.mu is held.
+func (p *Producer) batchGrows() bool {
+	hasRoom := p.batchRoom > 0 && p.queue.Len()-p.sent < batchMessages
+	return hasRoom && p.entries.Len() >= smallInFlight
 }
 
 // plan is what a producer sends in one turn.
@@ -27,6 +34,7 @@ func (p *Producer) plan(l *plan) {
 		p.skipped++
 		p.sent++
 	}
+	p.batchRoom = 0
 	bytes := 0
 	for p.sent < p.queue.Len() {
 		if p.alone && p.entries.Len() > 0 {
@@ -38,7 +46,7 @@ func (p *Producer) plan(l *plan) {
 			p.conn.enqueue(p) // others first
 			return
 		}
-		n, size := 1, p.queue.Slot(p.sent).size
+		n, size := 1, p.queue.Slot(p.sent).Size
 		if p.o.Batching {
 			if n, size = p.batch(); n == 0 {
 				break
@@ -133,15 +141,15 @@ func (p *Producer) batch() (n, size int) {
 			return 0, 0
 		}
 		p.alone = true
-		return 1, p.queue.Slot(p.sent).size
+		return 1, p.queue.Slot(p.sent).Size
 	}
 	first := p.queue.Slot(p.sent)
-	metadata := len(p.fixedFields) + keySize(metadataPartitionKeyB64Encoded, first.Source) + 64
+	metadata := len(p.fixedFields) + entryKeySize(first.Source) + 64
 	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-metadata)
 	full, version := false, first.SchemaVersion
 	for n < waiting && n < batchMessages {
 		m := p.queue.Slot(p.sent + n)
-		s := m.size
+		s := m.Size
 		if n > 0 && (size+s > limit || m.SchemaVersion != version) {
 			full = true
 			break
@@ -150,6 +158,7 @@ func (p *Producer) batch() (n, size int) {
 		n++
 	}
 	if p.entries.Len() >= smallInFlight && n < batchMessages && !full {
+		p.batchRoom = limit - size
 		return 0, 0 // it grows until a receipt comes
 	}
 	if size > p.largest {

@@ -172,7 +172,7 @@ func batched(o *ProducerOptions) { o.Batching = true }
 
 func (s *session) send(first, last int64) {
 	for id := first; id <= last; id++ {
-		s.p.Send(Message{ID: id, Source: &sink.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "value %d", id), Time: id}})
+		s.p.Send(message(id, &sink.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "value %d", id), Time: id}))
 	}
 }
 
@@ -250,8 +250,8 @@ func TestContent(t *testing.T) {
 	if got := headers(appendMetadata(nil, &src)); len(got) != 2 || got["a"] != "1" || got["名"] != "" {
 		t.Errorf("headers are %v", got)
 	}
-	s.p.Send(Message{ID: 5, Source: &src})
-	s.p.Send(Message{ID: 6, Source: &sink.Message{Key: []byte{0xff, 0x00}, Value: []byte{}, Schema: keyValueSchema}})
+	s.p.Send(message(5, &src))
+	s.p.Send(message(6, &sink.Message{Key: []byte{0xff, 0x00}, Value: []byte{}, Schema: keyValueSchema}))
 	s.r.wait(t, 6)
 	es := b.entries(topic)
 	if e := es[0]; string(e.meta.bytes(6)) != "k" || e.meta.uint(12) != 77 || e.meta.uint(25) != 1 || e.payloads[0] != "" {

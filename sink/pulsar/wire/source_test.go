@@ -10,7 +10,7 @@ import (
 // numbered returns the messages 1 to n.
 func numbered(n int64) (msgs []Message) {
 	for id := int64(1); id <= n; id++ {
-		msgs = append(msgs, Message{ID: id, Source: &sink.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "value %d", id)}})
+		msgs = append(msgs, message(id, &sink.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "value %d", id)}))
 	}
 	return msgs
 }

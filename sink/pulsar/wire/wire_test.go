@@ -48,10 +48,14 @@ func testProducer(batching bool, codec string) *Producer {
 
 var keyValueSchema = &sink.Schema{Key: sink.KeySchema{Type: sink.StringSchema}}
 
+func message(id int64, src *sink.Message) Message {
+	return Message{ID: id, Source: src, Size: Size(src, id)}
+}
+
 // queued returns a message as Send queues it.
 func queued(id int64, src *sink.Message) Message {
-	m := Message{ID: id, Source: src}
-	m.size = m.batchedSize()
+	m := message(id, src)
+	m.Size = m.batchedSize()
 	return m
 }
 
@@ -109,6 +113,22 @@ func TestEntryAboveLimit(t *testing.T) {
 	}
 }
 
+func TestSize(t *testing.T) {
+	small := &sink.Message{Value: []byte("v")}
+	for name, larger := range map[string]*sink.Message{
+		"value":  {Value: []byte("vv")},
+		"key":    {Value: []byte("v"), Key: []byte("k")},
+		"header": {Value: []byte("v"), Headers: []sink.Header{{Name: "n"}}},
+	} {
+		if Size(larger, 1) <= Size(small, 1) {
+			t.Errorf("%s adds nothing", name)
+		}
+	}
+	if d := Size(small, 1<<40) - Size(small, 1<<20); d != 3 {
+		t.Errorf("a longer id adds %d bytes, want 3", d)
+	}
+}
+
 // A batch's metadata announces the size of its payload before that is written.
 func TestBatchedSize(t *testing.T) {
 	msgs := samples()
@@ -120,8 +140,8 @@ func TestBatchedSize(t *testing.T) {
 		}
 	}
 	for i, m := range msgs {
-		if got := len(appendBatch(nil, []Message{m})); got != m.size {
-			t.Errorf("message %d takes %d bytes, not %d", i, got, m.size)
+		if got := len(appendBatch(nil, []Message{m})); got != m.Size {
+			t.Errorf("message %d takes %d bytes, not %d", i, got, m.Size)
 		}
 	}
 }
