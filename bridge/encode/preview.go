@@ -60,30 +60,72 @@ type Placement struct {
 //
 // Preview asks the sink for partition counts, which may create topics.
 func (v *Previewer) Preview(ctx context.Context, e *event.Event, visit func(*sink.Message)) (Placement, error) {
-	s := v.encoding()
-	planner := s.planner
-	to, err := planner.route(e.Table)
-	placement := Placement{Topic: to.Topic, KeyField: to.KeyField}
-	if planner.c.rules.IsOutbox(e.Table) {
-		placement = Placement{Outbox: true}
-		placement.Topic, err = planner.outboxTopics(e.Table)
+	return v.NewSeries(ctx).Preview(e, visit)
+}
+
+// Series previews many events, and plans each of their tables once. So it keeps the partition
+// counts that it has seen. It belongs to the goroutine of its Previewer.
+type Series struct {
+	ctx    context.Context
+	writer *Writer
+	slab   *Slab
+
+	// These belong to the table of the last event.
+	table     *event.Table
+	placement Placement
+	toJSON    func(*sink.Message) // nil until there are rows
+}
+
+// NewSeries returns a Series that works until ctx ends.
+func (v *Previewer) NewSeries(ctx context.Context) *Series {
+	return &Series{ctx: ctx, writer: v.encoding().NewWriter(ctx), slab: &v.slab}
+}
+
+// Preview is like [Previewer.Preview].
+func (s *Series) Preview(e *event.Event, visit func(*sink.Message)) (Placement, error) {
+	encoding := s.writer.encoding
+	if err := s.route(e.Table); err != nil || len(e.Table.Columns) == 0 {
+		return s.placement, err
 	}
-	if err != nil || len(e.Table.Columns) == 0 {
-		return placement, err
-	}
-	p, err := planner.ofRows(ctx, e)
+	p, err := encoding.planner.ofRows(s.ctx, e)
 	if err != nil {
-		return placement, err
+		return s.placement, err
 	}
-	placement.Schemas = p.to.schemas
+	s.placement.Schemas = p.to.schemas
 	if e.Rows == 0 || p.heldBack {
-		return placement, nil
+		return s.placement, nil
 	}
-	if visit, err = decodingVisitor(p, visit); err != nil {
-		return placement, err
+	if s.toJSON == nil {
+		if s.toJSON, err = newJSONConverter(p); err != nil {
+			return s.placement, err
+		}
 	}
-	_, err = s.NewWriter(ctx).Write([]Part{{Event: e, plan: p, query: s.planQuery(e)}}, visitor{&v.slab, visit})
-	return placement, err
+	visitJSON := func(m *sink.Message) {
+		s.toJSON(m)
+		visit(m)
+	}
+	_, err = s.writer.Write([]Part{{Event: e, plan: p, query: encoding.planQuery(e)}}, visitor{s.slab, visitJSON})
+	return s.placement, err
+}
+
+// route sets the placement of a table.
+func (s *Series) route(t *event.Table) error {
+	if t == s.table {
+		return nil
+	}
+	planner := s.writer.encoding.planner
+	to, err := planner.route(t)
+	s.table = nil
+	s.toJSON = nil
+	s.placement = Placement{Topic: to.Topic, KeyField: to.KeyField}
+	if planner.c.rules.IsOutbox(t) {
+		s.placement = Placement{Outbox: true}
+		s.placement.Topic, err = planner.outboxTopics(t)
+	}
+	if err == nil {
+		s.table = t
+	}
+	return err
 }
 
 // FilterWarnings returns the warnings about a table's conditions. Preview reports their errors.

@@ -5,9 +5,9 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// decodingVisitor returns a visitor that converts a plan's Avro messages to JSON
-// before it calls visit. Without registered schemas, nobody else could read them.
-func decodingVisitor(p *plan, visit func(*sink.Message)) (func(*sink.Message), error) {
+// newJSONConverter returns a function that converts a plan's Avro messages to JSON.
+// Without registered schemas, nobody else could read them.
+func newJSONConverter(p *plan) (func(*sink.Message), error) {
 	key, err := decoderOf(p.to.schemas.Key.Definition, len(p.to.keyPrefix))
 	if err != nil {
 		return nil, err
@@ -21,7 +21,6 @@ func decodingVisitor(p *plan, visit func(*sink.Message)) (func(*sink.Message), e
 		if p.to.keyPrefix != nil && (p.partitioner == nil || p.partitioner.HashesKey()) {
 			m.Partition = -1 // it depends on the schema's ID
 		}
-		visit(m)
 	}, nil
 }
 

@@ -83,11 +83,31 @@ func (f *format) typesOf(definition string) avroSchema {
 	return s
 }
 
+// previewVisitor receives a message that a row would produce. Its arguments are valid during the call.
+type previewVisitor func(*sink.Message, *message.Key, *message.Value) error
+
 // preview visits the messages that rows would produce, decoded like published ones.
-func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows *event.Event, visit func(*sink.Message, *message.Key, *message.Value) error) (failed error) {
+func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows *event.Event, visit previewVisitor) error {
+	return f.newPreviews(ctx, previewer).of(rows, visit)
+}
+
+// previews is preview for many events, whose tables it plans once. It must not outlast the format's partition counts.
+type previews struct {
+	format   *format
+	series   *encode.Series
+	unmasked bool
+	keysOnly bool // values are not decoded, and visitors get nil
+}
+
+func (f *format) newPreviews(ctx context.Context, previewer *encode.Previewer) *previews {
+	return &previews{format: f, series: previewer.NewSeries(ctx), unmasked: previewer == f.unmasked}
+}
+
+func (p *previews) of(rows *event.Event, visit previewVisitor) (failed error) {
+	f := p.format
 	var keyTypes, valueTypes avroSchema
 	if f.avro != nil {
-		to, err := previewer.Preview(ctx, &event.Event{Table: rows.Table}, nil)
+		to, err := p.series.Preview(&event.Event{Table: rows.Table}, nil)
 		if err != nil {
 			return err
 		}
@@ -97,19 +117,22 @@ func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows 
 	if rows.Op == event.Insert {
 		decode = f.Insert
 	}
-	_, err := previewer.Preview(ctx, rows, func(m *sink.Message) {
+	_, err := p.series.Preview(rows, func(m *sink.Message) {
 		var value *message.Value
-		if failed == nil {
+		if failed == nil && !p.keysOnly {
 			value, failed = decode(m.Value)
 		}
-		if failed == nil {
-			key := f.Key(m.Key)
-			keyTypes.applyToKey(key)
-			valueTypes.Apply(value.Row)
-			failed = visit(m, key, value)
+		if failed != nil {
+			return
 		}
+		if value != nil {
+			valueTypes.Apply(value.Row)
+		}
+		key := f.Key(m.Key)
+		keyTypes.applyToKey(key)
+		failed = visit(m, key, value)
 	})
-	if stop, ok := errors.AsType[*encode.StopError](err); ok && previewer == f.unmasked {
+	if stop, ok := errors.AsType[*encode.StopError](err); ok && p.unmasked {
 		stop.Key = "" // this previewer lacks the rules that protect it
 	}
 	if err != nil {

@@ -180,11 +180,16 @@ func (c *keyJudge) rehearseDelete(ctx context.Context, of *table, m *entry) (_ m
 	if len(m.image) == 0 {
 		return irreversible, false
 	}
-	t := of.definition
-	rows := &event.Event{Kind: event.Rows, Op: event.Delete, Rows: 1, Table: t, Images: event.Images{Before: t.AllColumns()}, Raw: m.image,
-		Txn: &event.Txn{Snapshot: &event.Snapshot{ID: "repair", Chunk: 1}}}
+	if c.deletes == nil {
+		c.deletes = c.env.format.newPreviews(ctx, c.env.format.shaped)
+	}
+	if t := of.definition; c.deleted.Table != t {
+		c.deleted = event.Event{Kind: event.Rows, Op: event.Delete, Rows: 1, Table: t, Images: event.Images{Before: t.AllColumns()},
+			Txn: &event.Txn{Snapshot: &event.Snapshot{ID: "repair", Chunk: 1}}}
+	}
+	c.deleted.Raw = m.image
 	var got entry
-	err := c.env.format.preview(ctx, c.env.format.shaped, rows, func(sent *sink.Message, key *message.Key, value *message.Value) error {
+	err := c.deletes.of(&c.deleted, func(sent *sink.Message, key *message.Key, value *message.Value) error {
 		if value.Kind == message.Delete {
 			c.digester.setKey(&got, key)
 			got.partition, passesFilter = sent.Partition, true

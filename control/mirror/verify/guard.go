@@ -38,6 +38,7 @@ type guard struct {
 
 	reading  *environment           // of CatchUp
 	encoding *environment           // of Observe
+	previews *previews              // likewise
 	routed   map[tablename.Ref]bool // whether a table has the topic; of Observe
 	blind    bool                   // Observe could not encode an event
 }
@@ -58,7 +59,8 @@ func (r *guardedRow) mayBeIn(partition int32) bool {
 
 // NewGuard is a removal.NewGuard for the sink.
 func (r RunningSink) NewGuard(ctx context.Context, deletes *event.Event, compared [][2]int64) (_ removal.Guard, err error) {
-	g := &guard{compared: compared, rows: make([]guardedRow, deletes.Rows), byKey: map[brokerKey][]*guardedRow{}, routed: map[tablename.Ref]bool{}}
+	g := &guard{compared: compared, rows: make([]guardedRow, deletes.Rows), routed: map[tablename.Ref]bool{}}
+	g.byKey = make(map[brokerKey][]*guardedRow, deletes.Rows)
 	g.reading, err = r.openEnvironment(ctx)
 	if err != nil {
 		return nil, err
@@ -69,6 +71,8 @@ func (r RunningSink) NewGuard(ctx context.Context, deletes *event.Event, compare
 	}
 	g.topic = g.encoding.topicOf(ctx, deletes.Table.Ref())
 	g.encoding.format.partitions[g.topic] = g.encoding.saved.Partitions[g.topic]
+	g.previews = g.encoding.format.newPreviews(context.Background(), g.encoding.format.shaped) // a previewer does no I/O
+	g.previews.keysOnly = true
 	return g, g.watchAll(ctx, deletes)
 }
 
@@ -87,7 +91,7 @@ func (g *guard) watchAll(ctx context.Context, deletes *event.Event) error {
 	f := g.encoding.format
 	tombstones := deletes.Snapshot().Tombstones
 	if len(tombstones) == 0 {
-		return f.preview(ctx, f.shaped, deletes, func(m *sink.Message, key *message.Key, _ *message.Value) error {
+		return g.previews.of(deletes, func(m *sink.Message, key *message.Key, _ *message.Value) error {
 			g.watch(&g.rows[m.Sequence-deletes.Ordinal], key, m.Partition)
 			return nil
 		})
@@ -169,16 +173,15 @@ func (g *guard) awaitOrdinal(ctx context.Context, ordinal int64) error {
 }
 
 func (g *guard) Observe(e *event.Event) {
-	ctx := context.Background() // a previewer does no I/O
 	s := g.encoding
 	name := e.Table.Ref()
 	if _, known := g.routed[name]; !known {
-		g.routed[name] = matches(s.sink.Tables, name) && s.topicOf(ctx, name) == g.topic
+		g.routed[name] = matches(s.sink.Tables, name) && s.topicOf(context.Background(), name) == g.topic
 	}
 	if !g.routed[name] {
 		return
 	}
-	err := s.format.preview(ctx, s.format.shaped, e, func(m *sink.Message, key *message.Key, _ *message.Value) error {
+	err := g.previews.of(e, func(m *sink.Message, key *message.Key, _ *message.Value) error {
 		g.noteMessage(key, m.Partition)
 		return nil
 	})

@@ -93,6 +93,10 @@ func (c *inspection) addMessage(m *decodedMessage) error {
 
 func (c *inspection) setRow(e *entry, key *message.Key, row []message.Field) {
 	admitted := c.keys.admits(e) && c.entries.includes(&e.key)
+	mayBeDeleted := admitted && c.env.opts.DeleteExtra && e.is(flagOwn|flagAdopted)
+	if mayBeDeleted && e.table != anyTable {
+		c.selection.tables[e.table].keepImage(e, &c.env.format.Format, key, row)
+	}
 	if admitted {
 		c.keys.noteRow(c.topic.tables, e, key, row)
 	}
@@ -104,9 +108,6 @@ func (c *inspection) setRow(e *entry, key *message.Key, row []message.Field) {
 		return
 	}
 	t := c.selection.tables[e.table]
-	if admitted && c.env.opts.DeleteExtra && e.is(flagOwn|flagAdopted) {
-		t.keepImage(e, &c.env.format.Format, key, row)
-	}
 	for i := 0; c.env.format.omitsNulls && e.sequence > 0 && i < e.columns.len(); i++ {
 		column, _ := e.columns.at(i)
 		t.columnSince[column] = min(cmp.Or(t.columnSince[column], e.sequence), e.sequence)
@@ -188,6 +189,7 @@ func (c *inspection) judgeAll(ctx context.Context) (again bool, err error) {
 	for _, t := range c.topic.tables {
 		t.unsettled = false
 	}
+	c.deletes = nil // the topic may have more partitions by now
 	var g keyGroup
 	err = c.entries.drain(ctx, c.selection, c.topic.name, func(record []byte) error {
 		if key := keyDigest(record); key != g.key {

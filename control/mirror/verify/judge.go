@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
+	"github.com/binlogmq/binlogmq/event"
 )
 
 // keyJudge finds the differences among the detailed entries of one key after another.
@@ -13,6 +14,10 @@ type keyJudge struct {
 	*topicReader
 	keep       func(*entry) error // for the second scan
 	rechecking bool               // only keys with flagRecheck are judged
+
+	// For rehearseDelete.
+	deletes *previews // nil until a round of judging needs it
+	deleted event.Event
 }
 
 // keyGroup collects the entries of one message key. Tables that share a topic

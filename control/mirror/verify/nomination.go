@@ -58,7 +58,10 @@ func (n *nominees) noteRow(tables []*table, e *entry, key *message.Key, row []me
 		n.messages[e.key] = n.adding
 	}
 	for _, t := range tables {
-		image := t.imager.Image(key, row, maxImageBytes)
+		image := e.image
+		if image == nil || e.table != t.id {
+			image = t.imager.KeyImage(key, row)
+		}
 		if image == nil || t.hidesPrimaryKey() || t.imager.IsAmbiguous(key, row) {
 			n.needsScan = true
 			continue
