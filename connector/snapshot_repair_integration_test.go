@@ -5,6 +5,7 @@ package connector
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -47,6 +48,42 @@ func TestSnapshotRepair(t *testing.T) {
 	}
 	if e := log.Status().Ended; !e[0].Cancelled || !e[1].Cancelled || e[2].Cancelled {
 		t.Errorf("ended: %+v", e)
+	}
+}
+
+// The deletes of a request take one chunk, and so one guard, however many statements look them up.
+func TestSnapshotRepairOfManyDeletes(t *testing.T) {
+	s := testenv.MySQL(t, "mysql84")
+	for _, keyType := range []string{"INT", "VARCHAR(9)"} {
+		db := s.Database()
+		write := executor(t, s.Connect(db))
+		write("CREATE TABLE t (id "+keyType+" PRIMARY KEY)",
+			"INSERT INTO t WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n+1 FROM s WHERE n < 99) SELECT 100*a.n + b.n FROM s a, s b WHERE a.n < 50")
+		log := snapshot.NewLog(nil)
+		c := minimalConnector(t, s, db, func(o *Options) { o.Snapshots = log })
+		reader := c.NewTableReader()
+		defer reader.Close()
+		repair := snapshot.Repair{Table: snapshot.SavedName{Schema: db, Table: "t"}}
+		err := reader.Scan(t.Context(), tablename.Ref{Schema: db, Table: "t"}, "", 0, func(e *event.Event) error {
+			repair.Layout = snapshot.Layout(e.Table)
+			var scanner event.Scanner
+			for scanner.Reset(e); scanner.Next(); {
+				repair.Deletes = append(repair.Deletes, snapshot.KeyImage(e.Table, scanner.Row().After))
+			}
+			return scanner.Err()
+		})
+		if err == nil {
+			write("DELETE FROM t WHERE id MOD 10 > 0")
+			err = log.Order(t.Context(), snapshot.Request{ID: "repair", Reason: snapshot.ReasonRepair, Repair: &repair})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		deletes := rowsOf(snapshotEvents(t, s, db, c, start(t, c), func() {}), "t")
+		isLive := func(row string) bool { return strings.HasSuffix(row, "0") }
+		if chunks, _ := log.Pending(); chunks != 1 || len(deletes) != 4500 || slices.ContainsFunc(deletes, isLive) {
+			t.Errorf("%s: %d deletes in %d chunks", keyType, len(deletes), chunks)
+		}
 	}
 }
 

@@ -101,20 +101,17 @@ func appendLogged(image []byte, c *event.Column, raw []byte) []byte {
 }
 
 // Match returns the condition that selects the key of row. It returns false if
-// any value of row is invalid, or if the key is incomplete.
+// the key is invalid or incomplete.
 func (r *Reader) Match(row []event.Value) (string, bool) {
 	var terms []string
 	for i := range row {
 		v, c := &row[i], &r.columns[i]
-		if v.IsNull() || v.IsAbsent() {
+		if v.IsNull() || v.IsAbsent() || !slices.Contains(r.key, i) {
 			continue
 		}
 		text, err := v.AppendText(nil)
 		if err != nil {
 			return "", false
-		}
-		if !slices.Contains(r.key, i) {
-			continue
 		}
 		if literal, ok := c.literal(new(c.field(v, text))); ok {
 			terms = append(terms, c.against("=", literal))

@@ -3,6 +3,7 @@ package tableread
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -23,39 +24,57 @@ const (
 // given snapshot.Layout. With absent, it instead returns the images for which no
 // row has a byte-identical key. It handles only the first Chunk.Scanned images.
 func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]byte, absent bool) (*Chunk, error) {
-	for n := min(len(images), q.Rows, maxIntegerLookup); ; n = max(1, n/4) {
+	n := min(len(images), q.Rows)
+	if !absent { // rows that do not fit the chunk would be read in vain
+		n = min(n, maxIntegerLookup)
+	}
+	for mayForceKey := true; ; {
 		truncated := false
 		chunk, err := r.read(ctx, q, func(s *selection) error {
-			asList := n > maxLookup && !absent && hasIntegerKey(s.def.Table)
-			if !asList {
+			asList := mayForceKey && n > maxLookup && hasIntegerKey(s.def.Table)
+			if !asList && !absent {
 				n = min(n, maxLookup)
 			}
-			condition, err := s.matchKeys(layout, images[:n], asList)
-			if err != nil {
-				return err
-			}
-			from := s.selectRows()
-			if absent {
-				from = s.selectKeys()
-			}
-			if asList {
-				from += s.forceKey()
-			}
-			err = s.collect(ctx, from+" WHERE "+condition, s.add)
+			err := s.lookUp(ctx, layout, images[:n], absent, asList)
 			s.chunk.Scanned, truncated = n, s.discarded > 0
 			return err
 		})
 		switch {
-		case n > maxLookup && mysqldial.ServerCode(err) == mysql.ER_KEY_DOES_NOT_EXITS: // the index is invisible
+		case mayForceKey && n > maxLookup && mysqldial.ServerCode(err) == mysql.ER_KEY_DOES_NOT_EXITS: // the index is invisible
+			mayForceKey = false
 		case err != nil:
 			return nil, err
 		case truncated && n > 1:
+			n = max(1, n/4)
 		case absent && chunk.Definition != nil:
 			return chunk.complement(images[:n])
 		default:
 			return chunk, nil
 		}
 	}
+}
+
+// lookUp collects the rows with the keys of images, with as many statements as that takes.
+func (s *selection) lookUp(ctx context.Context, layout string, images [][]byte, absent, asList bool) error {
+	from := s.selectRows()
+	if absent {
+		from = s.selectKeys()
+	}
+	perStatement := maxLookup
+	if asList {
+		from += s.forceKey()
+		perStatement = maxIntegerLookup
+	}
+	for some := range slices.Chunk(images, perStatement) {
+		condition, err := s.matchKeys(layout, some, absent, asList)
+		if err == nil {
+			err = s.collect(ctx, from+" WHERE "+condition, s.add)
+		}
+		if err != nil || s.discarded > 0 {
+			return err
+		}
+	}
+	return nil
 }
 
 func hasIntegerKey(t *event.Table) bool {
@@ -65,7 +84,8 @@ func hasIntegerKey(t *event.Table) bool {
 
 // matchKeys validates images and returns the condition that selects their keys. asList
 // writes integers with IN, because the server's time for OR grows faster than the number of terms.
-func (s *selection) matchKeys(layout string, images [][]byte, asList bool) (string, error) {
+// Images that may be published need valid values outside their keys too.
+func (s *selection) matchKeys(layout string, images [][]byte, published, asList bool) (string, error) {
 	d := s.def
 	if d.Key == nil || layout != snapshot.Layout(d.Table) {
 		return "", fmt.Errorf("%w: its definition changed, or it has no key", ErrBadKeys)
@@ -89,6 +109,7 @@ func (s *selection) matchKeys(layout string, images [][]byte, asList bool) (stri
 	condition := []byte(opening)
 	one := (&Chunk{Definition: d, Ends: []int{0}}).Event()
 	var scanner event.Scanner
+	var text []byte // scratch space
 	for i, image := range images {
 		if i > 0 {
 			condition = append(condition, separator...)
@@ -96,13 +117,30 @@ func (s *selection) matchKeys(layout string, images [][]byte, asList bool) (stri
 		one.Raw = image
 		ok := false
 		for scanner.Reset(one); scanner.Next(); {
-			condition, ok = appendTerm(condition, scanner.Row().After)
+			row := scanner.Row().After
+			condition, ok = appendTerm(condition, row)
+			if ok && published {
+				text, ok = validate(text, row)
+			}
 		}
 		if scanner.Err() != nil || !ok {
 			return "", fmt.Errorf("%w: a row image is invalid", ErrBadKeys)
 		}
 	}
 	return string(condition) + closing, nil
+}
+
+// validate reports whether all values of a row have a text. It returns buffer for the next call.
+func validate(buffer []byte, row []event.Value) (_ []byte, valid bool) {
+	for i := range row {
+		if v := &row[i]; !v.IsNull() && !v.IsAbsent() {
+			var err error
+			if buffer, err = v.AppendText(buffer[:0]); err != nil {
+				return buffer, false
+			}
+		}
+	}
+	return buffer, true
 }
 
 // complement returns a chunk of the images whose keys are not in c.
@@ -112,13 +150,17 @@ func (c *Chunk) complement(images [][]byte) (*Chunk, error) {
 		return nil, err
 	}
 	all := *c
-	all.Raw, all.Ends = nil, nil
-	for _, image := range images {
-		all.Raw = append(all.Raw, image...)
-		all.Ends = append(all.Ends, len(all.Raw))
+	all.Raw = slices.Concat(images...)
+	all.Ends = make([]int, len(images))
+	end := 0
+	for i, image := range images {
+		end += len(image)
+		all.Ends[i] = end
 	}
+	var id []byte
 	return all.Filter(func(row []event.Value) bool {
-		id, ok := snapshot.AppendIdentity(nil, c.Definition.Table, row)
+		var ok bool
+		id, ok = snapshot.AppendIdentity(id[:0], c.Definition.Table, row)
 		return ok && !found[string(id)]
 	})
 }
