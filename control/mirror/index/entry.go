@@ -36,7 +36,8 @@ type Messages interface {
 	// Put makes e the last message of its key.
 	Put(e *Entry) error
 	Delete(partition int32, key []byte) error
-	Lookup(foreignKey int, parent Parent, visit Visitor) error
+	// Lookup visits the rows that refer to some distinct parents, in no particular order.
+	Lookup(foreignKey int, parents []Parent, visit Visitor) error
 	// Keys estimates the number of live keys.
 	Keys() (int64, error)
 }

@@ -74,7 +74,16 @@ func (f *Filter) Delete(partition int32, key []byte) error {
 }
 
 // Lookup implements Messages.
-func (f *Filter) Lookup(_ int, parent Parent, visit Visitor) (err error) {
+func (f *Filter) Lookup(_ int, parents []Parent, visit Visitor) error {
+	for _, parent := range parents {
+		if err := f.visitChildren(parent, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *Filter) visitChildren(parent Parent, visit Visitor) (err error) {
 	for l := range f.links[parent] {
 		var last *Entry
 		if data := f.last[l.slot]; data != nil {

@@ -44,7 +44,7 @@ func row(key, value string, parent Parent) *Entry {
 func expect(t *testing.T, m Messages, parent Parent, want ...string) {
 	t.Helper()
 	var got []string
-	must(t, m.Lookup(0, parent, func(last *Entry, referenced []byte, _ bool) error {
+	must(t, m.Lookup(0, []Parent{parent}, func(last *Entry, referenced []byte, _ bool) error {
 		if last == nil {
 			got = append(got, string(referenced)+" earlier")
 		} else {
@@ -165,7 +165,7 @@ func TestLookupsFailOnCorruptFiles(t *testing.T) {
 			for _, file := range files {
 				must(t, os.WriteFile(file, make([]byte, size), 0o600))
 			}
-			if err := table.Lookup(0, 5, func(*Entry, []byte, bool) error { return nil }); !errors.Is(err, ErrUnusable) {
+			if err := table.Lookup(0, []Parent{5}, func(*Entry, []byte, bool) error { return nil }); !errors.Is(err, ErrUnusable) {
 				t.Errorf("got %v", err)
 			}
 		})

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -96,22 +95,6 @@ func (s *Store) fail(err error) error {
 		return *first
 	}
 	return nil
-}
-
-// get returns nil for a missing key.
-func (s *Store) get(key []byte) ([]byte, error) {
-	if err := s.commit(); err != nil {
-		return nil, err
-	}
-	value, closer, err := s.db.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, s.fail(err)
-	}
-	defer closer.Close()
-	return bytes.Clone(value), nil
 }
 
 // newIterator returns an iterator over the keys with a prefix, which the caller closes.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -137,22 +136,6 @@ func (t *Table) isOwner(value []byte) bool {
 	return owner == t.messages || owner == anyOwner
 }
 
-// get returns nil for a deleted key.
-func (t *Table) get(slot []byte) (*Entry, error) {
-	if t.topic.IsDivided() {
-		owner, err := t.store.get(t.topic.ownerKey(slot))
-		if !t.isOwner(owner) {
-			return nil, err
-		}
-	}
-	data, err := t.store.get(t.messageKey(slot))
-	if data == nil {
-		return nil, err
-	}
-	e, err := t.store.dictionary.parseEntry(slot, data)
-	return e, t.store.fail(err)
-}
-
 // scanMessages visits the live messages, and deletes those whose keys the table has lost.
 func (t *Table) scanMessages(visit func(slot, data []byte) error) error {
 	s := t.store
@@ -171,38 +154,6 @@ func (t *Table) scanMessages(visit func(slot, data []byte) error) error {
 		return cmp.Or(s.fail(owners.Error()), t.deleteMessage(slot))
 	})
 	return cmp.Or(s.fail(owners.Close()), err)
-}
-
-// Lookup implements Messages.
-func (t *Table) Lookup(foreignKey int, parent Parent, visit Visitor) error {
-	for _, links := range []keyRange{t.oldLinks, t.links} {
-		prefix := links.appendParent(nil, foreignKey, parent)
-		err := t.store.scan(prefix, func(link, _ []byte) error {
-			p := parser{rest: bytes.Clone(link)}
-			last, err := t.get(p.bytes())
-			referenced := p.rest
-			switch {
-			case err != nil:
-				return err
-			case last != nil && last.Parents[foreignKey] == parent && bytes.Equal(last.Referenced, referenced):
-				if links == t.oldLinks {
-					return nil
-				}
-				return visit(last, referenced, false)
-			case len(referenced) > 0:
-				err = visit(nil, referenced, last == nil)
-			}
-			// Every cascade would visit it again. In an anonymous topic, other tables must do so.
-			if err == nil && parent == Unknown && !t.topic.anonymous {
-				err = t.store.delete(slices.Concat(prefix, link))
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Keys implements Messages. The result is within a tenth of the truth.

@@ -58,6 +58,8 @@ func TestLastWriteWins(t *testing.T) {
 	s := open(t, nil)
 	random := rand.New(rand.NewPCG(1, 2))
 	want := map[string]string{}
+	reader := seeker{store: s}
+	defer reader.close()
 	for round, writes := range []int{100, 15_000, 100, 2000, 2000, 100} {
 		for i := range writes {
 			key := fmt.Sprint("a-prefix", random.IntN(2000))
@@ -70,7 +72,7 @@ func TestLastWriteWins(t *testing.T) {
 			must(t, s.set([]byte(key), []byte(want[key])))
 		}
 		for key, value := range want {
-			if got, err := s.get([]byte(key)); string(got) != value || err != nil {
+			if got, err := reader.get([]byte(key)); string(got) != value || err != nil {
 				t.Fatalf("round %d: %s is %.10q, want %.10q: %v", round, key, got, value, err)
 			}
 		}

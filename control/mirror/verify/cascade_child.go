@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -238,15 +239,19 @@ type Matches struct {
 
 // Run visits the matches in x, which must be up to date. The last batch may be empty.
 func (s *Search) Run(ctx context.Context, x *TopicIndex, visit func(*Matches) error) error {
+	keys, err := s.child.Keys(x)
+	if err != nil {
+		return err
+	}
 	m, size := new(Matches), 0
-	deliver := func() (err error) {
+	deliver := func() error {
 		m.Table, m.Certain = s.child.table.name, !s.child.topicReader.topic.anonymous
 		for _, p := range x.partitions {
 			m.Read = append(m.Read, p.ScanCursor)
 		}
-		if m.Keys, err = s.child.Keys(x); err != nil {
-			return err
-		}
+		// Counting again would scan the index. Assuming that all matches get deleted can only lower max_deletes.
+		m.Keys = keys
+		keys = max(0, keys-int64(len(m.Messages)))
 		return visit(m)
 	}
 	collect := func(last *index.Entry, referenced []byte, deleted bool) error {
@@ -270,13 +275,8 @@ func (s *Search) Run(ctx context.Context, x *TopicIndex, visit func(*Matches) er
 		m, size = new(Matches), 0
 		return s.child.Update(ctx, x) // or each batch would read the repairs of all earlier ones
 	}
-	for _, parent := range s.parents {
-		if err := context.Cause(ctx); err != nil {
-			return err
-		}
-		if err := s.child.messagesIn(x).Lookup(s.key, parent, collect); err != nil {
-			return err
-		}
+	if err := s.child.messagesIn(x).Lookup(s.key, s.parents, collect); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	m.Last = true
 	return deliver()
