@@ -246,7 +246,9 @@ func (f *Format) timestamp(text string) (_ time.Time, ambiguous bool, _ error) {
 	if f.Connect {
 		layout = time.RFC3339
 	}
-	if t, err := time.Parse(layout, text); err == nil || f.Connect {
+	hasOffset := len(text) > len(time.DateTime) && strings.ContainsAny(text[len(time.DateTime):], "+-")
+	if hasOffset || f.Connect {
+		t, err := time.Parse(layout, text)
 		return t, false, err
 	}
 	t, err := time.ParseInLocation(time.DateTime, text, f.Zone)
@@ -274,10 +276,14 @@ func timeCount(c *event.Column, text string) (int64, error) {
 // withFraction gives a time exactly as many fractional digits as its column.
 func withFraction(c *event.Column, text string) []byte {
 	whole, fraction, _ := strings.Cut(text, ".")
-	if c.Meta == 0 {
-		return []byte(whole)
+	digits := int(min(c.Meta, 6))
+	out := append(make([]byte, 0, len(whole)+1+digits), whole...)
+	if digits == 0 {
+		return out
 	}
-	return []byte(whole + "." + (fraction + "000000")[:min(c.Meta, 6)])
+	fraction = fraction[:min(len(fraction), digits)]
+	out = append(append(out, '.'), fraction...)
+	return append(out, "000000"[len(fraction):digits]...)
 }
 
 // encodings caches the result of invertCharset by name.
