@@ -213,7 +213,7 @@ func (h repairHost) Finish() *repair.Finish { return h.finish.Load() }
 // Publish withdraws a request that cannot finish, because its evidence would be old by then.
 func (h repairHost) Publish(ctx context.Context, r *verify.Request, cause event.DriftCause) error {
 	o := r.Order(string(cause))
-	request, err := state.NewSnapshotRequest(h.settings.Load().Destination, &o)
+	request, err := state.NewAutomaticRequest(h.settings.Load().Destination, &o)
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
 		// The repairs of other sinks and of cascades share the queue.
 		if err = h.Snapshots.Order(ctx, request); !errors.Is(err, snapshot.ErrQueueFull) || time.Since(began) > repairPatience {

@@ -88,6 +88,7 @@ func (l *Log) end(ctx context.Context, v *view, which func(*Request) bool, cance
 			continue
 		}
 		e := Ended{Request: *r, Cancelled: cancelled, At: time.Now().UTC(), End: v.lastOf(r.ID)}
+		e.Request.Repair = r.Repair.saved()
 		if p, ok := v.progressOf(r.ID); ok {
 			e.Rows, e.Tables, e.Captured, e.Superseded = p.Rows, int(p.Done), p.Captured, p.Superseded
 		}
@@ -164,9 +165,9 @@ func (s *state) admits(r *Request) bool {
 	if r.Repair == nil {
 		return r.Reason != ReasonOrdered || len(s.Queue) < maxQueued
 	}
-	bytes := r.Repair.Size()
+	bytes := r.Repair.saved().Size()
 	for i := range s.Queue {
-		bytes += s.Queue[i].Repair.Size()
+		bytes += s.Queue[i].Repair.saved().Size()
 	}
 	for i := range s.Ended {
 		bytes += s.Ended[i].Request.Repair.Size()

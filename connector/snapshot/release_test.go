@@ -54,6 +54,25 @@ func TestRepairsAreBounded(t *testing.T) {
 	}
 }
 
+func TestLargeRepairIsSavedWithoutItsRows(t *testing.T) {
+	ctx, b := t.Context(), newBox()
+	l := fresh(b)
+	repair := &Repair{Deletes: [][]byte{make([]byte, MaxRepairBytes)}}
+	for i := range 5 {
+		must(t, l.Order(ctx, Request{ID: fmt.Sprint(i), Repair: repair}))
+	}
+	must(t, l.Finish(ctx, "0"))
+	if saved := len(b.docs[logDocument]); saved > MaxRepairBytes/10 {
+		t.Errorf("the state takes %d bytes", saved)
+	}
+	restarted := fresh(b)
+	must(t, restarted.Load(ctx))
+	running, resumed := l.Status().Queue[0].Repair, restarted.Status().Queue[0].Repair
+	if running.Len() != 1 || resumed.Len() != 0 {
+		t.Errorf("it has %d rows, and %d after a restart", running.Len(), resumed.Len())
+	}
+}
+
 // A runner sleeps while the log is idle, so every step out of that state must wake it.
 func TestIdleEndsWithAChange(t *testing.T) {
 	ctx, b := t.Context(), newBox()

@@ -15,7 +15,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
-// MaxRepairBytes bounds [Repair.Size].
+// MaxRepairBytes bounds the [Repair.Size] of a request that is saved with its rows. A larger one is
+// saved without them, so whoever has ordered it must be able to do so again after a crash or a cursor
+// move. Its chunks are saved like all others.
 const MaxRepairBytes = 128 << 10
 
 // Repair limits a request to given rows of one table. Both lists hold full row
@@ -40,6 +42,14 @@ type Repair struct {
 	// Compared has the segment and offset up to which each partition of the table's topic was
 	// compared. Keys with a later message are not removed. It needs a request for one sink.
 	Compared [][2]int64 `json:"compared,omitempty"`
+}
+
+// saved returns the form of r that the state holds. r may be nil.
+func (r *Repair) saved() *Repair {
+	if r.Size() <= MaxRepairBytes {
+		return r
+	}
+	return &Repair{Table: r.Table, Layout: r.Layout, Reason: r.Reason}
 }
 
 // Len returns the number of rows and keys.

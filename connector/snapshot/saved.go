@@ -83,7 +83,12 @@ func newState() state { return state{Format: stateFormat, Life: newLogID(), From
 
 func encodeState(s *state) ([]byte, error) {
 	s.Format = stateFormat
-	return json.Marshal(s)
+	saved := *s
+	saved.Queue = slices.Clone(s.Queue)
+	for i := range saved.Queue {
+		saved.Queue[i].Repair = saved.Queue[i].Repair.saved()
+	}
+	return json.Marshal(&saved)
 }
 
 func decodeState(data []byte, s *state) error {

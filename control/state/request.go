@@ -57,6 +57,15 @@ func publishedTables(d *config.Destination, clients []string) map[string][]strin
 // NewSnapshotRequest validates an operator's request and fills in the
 // configured defaults. Its errors wrap admin.ErrOrder.
 func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot.Request, error) {
+	return newSnapshotRequest(d, o, snapshot.MaxRepairBytes)
+}
+
+// NewAutomaticRequest is NewSnapshotRequest for auto_repair, whose requests need not all be saved.
+func NewAutomaticRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot.Request, error) {
+	return newSnapshotRequest(d, o, max(snapshot.MaxRepairBytes, int(d.Snapshot.ChunkBytes)))
+}
+
+func newSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder, maxRepairBytes int) (snapshot.Request, error) {
 	fail := func(format string, args ...any) (snapshot.Request, error) {
 		return snapshot.Request{}, errcode.SnapshotRequestRejected.Errorf("pipeline %s: %w: %w", d.Name, admin.ErrOrder, fmt.Errorf(format, args...))
 	}
@@ -71,7 +80,7 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 		clients = append(clients, SinkID(d.Name, name).Client)
 	}
 	if o.Repair != nil {
-		repair, err := newRepair(d, o)
+		repair, err := newRepair(d, o, maxRepairBytes)
 		if err != nil {
 			return fail("%w", err)
 		}
@@ -109,7 +118,7 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 
 var repairReason = regexp.MustCompile(`^[a-z_]{0,32}$`)
 
-func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair, error) {
+func newRepair(d *config.Destination, o *admin.SnapshotOrder, maxBytes int) (*snapshot.Repair, error) {
 	wanted := o.Repair
 	repair := &snapshot.Repair{Table: snapshot.SavedName{Schema: wanted.Schema, Table: wanted.Table}, Layout: wanted.Layout, Keys: wanted.Keys, Deletes: wanted.Deletes,
 		Reason: wanted.Reason, Former: wanted.Former, Compared: wanted.Compared, Computed: wanted.Computed}
@@ -132,8 +141,8 @@ func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair,
 		return nil, errors.New("compared needs exactly one sink")
 	case !repairReason.MatchString(wanted.Reason):
 		return nil, errors.New("the reason of a repair may have only 32 lowercase letters and underscores")
-	case repair.Size() > snapshot.MaxRepairBytes:
-		return nil, fmt.Errorf("repair has %d bytes of rows, and %d are allowed", repair.Size(), snapshot.MaxRepairBytes)
+	case repair.Size() > maxBytes:
+		return nil, fmt.Errorf("repair has %d bytes of rows, and %d are allowed", repair.Size(), maxBytes)
 	case !captured.MayTakeNamed(wanted.Schema + "." + wanted.Table):
 		return nil, fmt.Errorf("%s.%s is not in the pipeline's tables", wanted.Schema, wanted.Table)
 	}

@@ -170,6 +170,12 @@ func (r *Runner) runJob(ctx context.Context) bool {
 		r.mu.Unlock()
 		return false
 	}
+	if request.Repair != nil && request.Repair.Len() == 0 { // see snapshot.MaxRepairBytes
+		r.mu.Unlock()
+		r.Logger.Debug("interrupted repair is left to the next comparison", "snapshot", request.ID)
+		_ = r.Store.Cancel(ctx, request.ID) // the next call retries, and Run reports a store that fails
+		return false
+	}
 	ctx, stop := context.WithCancel(ctx)
 	j := newJob(r, request, progress, stop)
 	r.job = j

@@ -48,6 +48,17 @@ func TestSnapshotReadsEveryRowOnce(t *testing.T) {
 	}
 }
 
+func TestRepairThatLostItsRowsEndsQuietly(t *testing.T) {
+	t.Parallel()
+	large := &snapshot.Repair{Table: snapshot.SavedName(shop("a")), Deletes: [][]byte{make([]byte, snapshot.MaxRepairBytes)}}
+	f := newFakeSource(t, map[string][]int{"a": upTo(5)}, snapshot.Request{ID: "repair", Repair: large}, snapshot.Request{ID: "next"})
+	f.runUntil(Options{}, f.finished)
+	f.want("a", upTo(5))
+	if ended := f.store.Status().Ended; !ended[0].Cancelled || ended[1].Cancelled || strings.Contains(f.output.String(), "WARN") {
+		t.Errorf("ended as %+v, with the log:\n%s", ended, f.output.String())
+	}
+}
+
 func TestSnapshotResumesSerialProgress(t *testing.T) {
 	t.Parallel()
 	f := newFakeSource(t, map[string][]int{"a": upTo(5), "b": upTo(5), "c": upTo(5)})

@@ -97,6 +97,9 @@ func (j *job) claim() *task {
 	t.span.busy, t.offset, t.retry = true, table.offset, table.failure.count > 0
 	t.query = tableread.Query{Table: table.name, Key: table.key, Range: t.span.Range, Where: j.condition(table.name)}
 	table.sizer.Apply(&t.query)
+	if t.deleting() && table.chunks == 0 && !t.retry { // their size is known, and each chunk needs a guard
+		t.query.Rows = j.ChunkRows
+	}
 	// The first chunks establish the chunk size.
 	t.split = runnable < j.slots() && table.key != nil && table.chunks >= 2 && !t.span.short && j.Limits.RowsPerSecond <= 0 && time.Now().After(table.splitAfter)
 	j.charge(t.query.Rows)
