@@ -36,7 +36,8 @@
 //     differences.
 //  4. What the policy allows becomes a snapshot request. The stream reads each row again and
 //     publishes it in order, so a repair never overwrites a newer change.
-//  5. A second comparison finds what is left. drift.Apply turns that into a proof or an obstacle.
+//  5. The repair's own messages, or else a second comparison, show what is left. drift.Apply turns
+//     that into a proof or an obstacle.
 //
 // A change log stops after step 1: its records stay until verify or an operator clears them.
 //

@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -15,10 +16,10 @@ type comparison struct {
 	topic       *topic
 	topicReader *topicReader
 
-	overtaken bool       // some pass may have missed messages
-	scanned   time.Time  // before the first read
-	ends      [][2]int64 // the segment and offset of each partition when the last stage judged its first keys
-	written   *slotSet   // see keysWrittenSince
+	overtaken bool           // some pass may have missed messages
+	scanned   time.Time      // before the first read
+	ends      [][2]int64     // the segment and offset of each partition when the last stage judged its first keys
+	later     *laterMessages // nil until a repair has read any
 }
 
 // stage collects what a comparison reads, and judges it.
@@ -72,15 +73,57 @@ func (c *comparison) findDifferences(ctx context.Context) error {
 		if err := c.topicReader.loadSnapshots(ctx); err != nil {
 			return err
 		}
-		s := newScreening(c.topicReader)
-		if err := c.runStage(ctx, s, s.briefs); err != nil || s.suspects == nil {
+		suspects, err := c.findSuspects(ctx)
+		if err != nil || suspects == nil {
 			return err
 		}
-		keys = s.suspects.source()
-		c.findEarlierDates() // the screening has waited for the sink to save its settings
+		keys = suspects.source()
+		c.findEarlierDates() // the sink has saved its settings by now
 	}
 	in := newInspection(c.topicReader, keys)
 	return c.runStage(ctx, in, in.entries)
+}
+
+// findSuspects returns nil if all keys are equal. It waits for the sink.
+func (c *comparison) findSuspects(ctx context.Context) (*suspects, error) {
+	switch emptied, err := c.isEmptied(ctx); {
+	case err != nil:
+		return nil, err
+	case emptied: // a screening would read the topic to prove next to nothing
+		return everyKey(), c.topicReader.awaitSink(ctx)
+	}
+	s := newScreening(c.topicReader)
+	err := c.runStage(ctx, s, s.briefs)
+	return s.suspects, err
+}
+
+// fewRows is how many rows a table may have gained since its TRUNCATE, and still count as emptied.
+const fewRows = 200
+
+var errManyRows = errors.New("the table has many rows")
+
+// isEmptied reports whether a logged statement has removed about all rows of the topic's only table,
+// and no repair has removed their keys.
+func (c *comparison) isEmptied(ctx context.Context) (bool, error) {
+	t := c.topic.tables[0]
+	isAlone := len(c.topic.tables) == 1 && !c.topic.partial
+	isRepaired := t.result.Repaired != Repairs{}
+	lostRows := c.env.driftOf(t, c.topic.name).HasPendingRemoval() && !t.keyless
+	if !isAlone || !lostRows || isRepaired {
+		return false, nil
+	}
+	var rows uint32
+	err := c.env.source.Scan(ctx, t.name, "", fewRows+1, func(e *event.Event) error {
+		rows += e.Rows
+		if rows > fewRows {
+			return errManyRows
+		}
+		return nil
+	})
+	if errors.Is(err, errManyRows) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 func (c *comparison) runStage(ctx context.Context, s stage, p *passes) error {
@@ -134,37 +177,4 @@ func (c *comparison) batchOf(s stage) *batch {
 	_, screens := s.(*screening)
 	return &batch{env: c.env, contents: s, compared: c.topicReader.index.has, snapshotsEnd: c.topicReader.snapshotsEnd,
 		nominated: c.selection.nominees != nil, screens: screens}
-}
-
-// checkedEnds returns the segment and offset of each partition up to which removals have been checked.
-func (c *comparison) checkedEnds() [][2]int64 {
-	if c.written == nil {
-		return c.ends
-	}
-	var ends [][2]int64
-	for _, p := range c.topicReader.partitions {
-		ends = append(ends, [2]int64{p.Segment, p.Offset})
-	}
-	return ends
-}
-
-// keysWrittenSince returns the keys that have got a message since the comparison judged any.
-func (c *comparison) keysWrittenSince(ctx context.Context) (*slotSet, error) {
-	if c.written == nil {
-		c.written = new(slotSet)
-		for i, p := range c.topicReader.partitions {
-			if p.Segment, p.Offset = 0, 0; i < len(c.ends) {
-				p.Segment, p.Offset = c.ends[i][0], c.ends[i][1]
-			}
-		}
-	}
-	if err := c.topicReader.awaitSink(ctx); err != nil {
-		return c.written, err
-	}
-	return c.written, c.topicReader.readTopic(ctx, phaseLater, everyMessage(func(m *decodedMessage) error {
-		if !m.is(flagDeleted) {
-			c.written.add(m.keyBytes, m.partition)
-		}
-		return nil
-	}))
 }

@@ -31,7 +31,7 @@ func (c *comparison) confirmRows(ctx context.Context) (confirmed bool, err error
 	if _, err := s.judgeAll(ctx); err != nil || !s.provesAll() {
 		return false, err
 	}
-	c.countPublishedRows()
+	c.countRepairs()
 	return true, nil
 }
 
@@ -58,8 +58,8 @@ func (c *comparison) publishedFewRows() bool {
 	return published <= rows/2
 }
 
-// countPublishedRows turns the published rows into equal ones.
-func (c *comparison) countPublishedRows() {
+// countRepairs turns the published rows into equal ones, and forgets the removed keys.
+func (c *comparison) countRepairs() {
 	c.selection.plan.clear()
 	for _, t := range c.topic.tables {
 		t.equal += t.result.Plan.Rows

@@ -18,18 +18,19 @@
 //	inspection  the suspects of a screening,  an entry with a digest of each  keyJudge
 //	            or those a cascade nominates  column, a label and an image
 //
-// An equal topic needs no inspection. keyJudge defines the results, and keyProof knows only its
-// plainest cases. If very many rows differ in such a way, as after a new column, the inspection
-// takes the screening's verdict and sorts nothing for them. A stage that does not fit on the
-// disk takes several passes, each for a range of key digests.
+// An equal topic needs no inspection, and a table that a TRUNCATE has emptied needs no screening.
+// keyJudge defines the results, and keyProof knows only its plainest cases. If very many rows differ
+// in such a way, as after a new column, the inspection takes the screening's verdict and sorts nothing
+// for them. A stage that does not fit on the disk takes several passes, each for a range of key digests.
 //
-// Five shortcuts save reads. Each falls back on the full path, and a test compares it with that.
+// Six shortcuts save reads. Each falls back on the full path, and a test compares it with that.
 //
 //	Shortcut           Applies to                                    Falls back if
 //	smallTopics        many small tables, screened in one batch      one is large, altered or suspect
 //	messageVisitor     values of keys that a stage does not need     a message can affect other keys
 //	suspectRows        a few suspects that each have one row         a lookup misses a row
 //	confirmation       a repair that has only published some rows    one of them is not proven equal
+//	confirmMessages    a repair of a cascade, or of deletes alone    a key ends with another message
 //	PublishNewColumns  a mirror whose messages all lack a new value  always: a comparison follows
 //
 // For one key, a follower replaces both stages. It is an inspection that also lists the messages.
@@ -47,7 +48,8 @@
 // Repairs are snapshot requests. The stream reads each row again, and publishes a delete only
 // if the row is absent, so neither overwrites a newer change. But other rows and producers can have
 // the same message key. So a guard also drops each removal whose key has got a message between
-// the comparison and the repair's position in the stream.
+// the comparison and the repair's position in the stream. A large request of deletes is not saved, and
+// the drift record leads to a new one after a crash.
 //
 // # Results that need care
 //

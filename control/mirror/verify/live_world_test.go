@@ -26,6 +26,8 @@ type LiveWorld struct {
 	topics               map[string]*[worldPartitions][]sink.Record
 	columns              map[string]int // see row
 
+	fetched int // messages
+
 	beforeMessages func(*sink.ScanCursor)
 	beforeRows     func(table string) error
 	options        Options
@@ -198,6 +200,7 @@ func (b liveBroker) Scan(_ context.Context, c *sink.ScanCursor, visit func(*sink
 	c.Untrimmed = true
 	for _, r := range b.world.topics[c.Topic][c.Partition][c.Offset:] {
 		r.Offset = c.Offset
+		b.world.fetched++
 		if err := visit(&r); err != nil {
 			return err
 		}

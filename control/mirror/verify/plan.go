@@ -13,6 +13,7 @@ import (
 // A nil plan keeps nothing.
 type plan struct {
 	records *extsort.Sorter
+	results *extsort.Sorter          // see laterMessages.states
 	bytes   map[policy.Message]int64 // by kind of difference
 	buffer  []byte
 
@@ -54,6 +55,7 @@ func newPlan(o *Options) *plan {
 		return nil
 	}
 	p := &plan{records: o.newSorter(planKeyBytes, repairMemory), bytes: map[policy.Message]int64{}, freeBytes: o.freeBytes}
+	p.results = o.newSorter(slotKeyBytes, repairMemory)
 	if o.Automatic != nil {
 		p.quota = max(int64(o.Automatic.TempBytes)/8, repairMemory/2)
 	}
@@ -63,6 +65,7 @@ func newPlan(o *Options) *plan {
 func (p *plan) clear() {
 	if p != nil {
 		p.records.Clear()
+		p.results.Clear()
 	}
 }
 

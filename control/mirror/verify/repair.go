@@ -14,6 +14,8 @@ import (
 const (
 	imageOverhead = 4 // bytes that each image adds to a request
 	maxImageBytes = snapshot.MaxRepairBytes - imageOverhead
+
+	maxLargeRequestKeys = 10_000 // fewer than the rows of a chunk
 )
 
 // repair carries out the plans of the last comparison.
@@ -86,10 +88,12 @@ type repairBatch struct {
 	selection *selection
 	send      Send
 	repeating map[*table]bool // their rows have been counted
+	requests  int             // that were sent
 
-	table *table
-	items []repairItem
-	bytes int
+	table       *table
+	items       []repairItem
+	bytes       int
+	mustBeSaved bool // see mayOutgrowState
 }
 
 type repairItem struct {
@@ -147,13 +151,33 @@ func (r *repairBatch) add(ctx context.Context, t *table, item repairItem) error 
 		size = len(item.data) + snapshot.TombstoneOverhead
 	}
 	afterTombstones := len(r.items) > 0 && r.items[0].Step == stepTombstone && item.Step != stepTombstone
-	if t != r.table || afterTombstones || len(t.former)+r.bytes+size > snapshot.MaxRepairBytes {
+	mustBeSaved := !r.mayOutgrowState(t, &item)
+	if t != r.table || afterTombstones || len(t.former)+r.bytes+size > r.maxBytes(mustBeSaved || r.mustBeSaved) {
 		if err := r.flush(ctx); err != nil {
 			return err
 		}
 	}
 	r.table, r.items, r.bytes = t, append(r.items, item), r.bytes+size
+	r.mustBeSaved = r.mustBeSaved || mustBeSaved
 	return nil
+}
+
+// mayOutgrowState reports whether an item can be in a request that is too large to be saved, and so is
+// lost in a crash. The drift record of an automatic repair then causes another comparison. But a
+// delete that counts against max_deletes would count twice.
+func (r *repairBatch) mayOutgrowState(t *table, item *repairItem) bool {
+	return r.env.opts.Automatic != nil && item.Step == stepDelete && !t.buckets[item.Bucket].decision.Charged
+}
+
+// maxBytes returns the limit of the current request. A large one must still fit one chunk, because the
+// guard of each chunk reads the messages of the earlier ones.
+func (r *repairBatch) maxBytes(mustBeSaved bool) int {
+	limits := &r.env.destination.Snapshot
+	exceedsRate := limits.RowsPerSecond > 0 && int64(len(r.items)) >= limits.RowsPerSecond
+	if mustBeSaved || exceedsRate || len(r.items) >= maxLargeRequestKeys {
+		return snapshot.MaxRepairBytes
+	}
+	return max(snapshot.MaxRepairBytes, int(limits.ChunkBytes))
 }
 
 func (r *repairBatch) flush(ctx context.Context) error {
@@ -161,6 +185,7 @@ func (r *repairBatch) flush(ctx context.Context) error {
 	items, err := r.withoutRewrittenKeys(ctx)
 	r.items = r.items[:0]
 	r.bytes = 0
+	r.mustBeSaved = false
 	if err != nil || len(items) == 0 {
 		return err
 	}
@@ -188,6 +213,7 @@ func (r *repairBatch) flush(ctx context.Context) error {
 	if err := r.send(request); err != nil {
 		return err
 	}
+	r.requests++
 	if done.Deletes += int64(len(request.Deletes) + len(request.Tombstones)); !r.repeating[t] {
 		done.Rows += int64(len(request.Keys))
 	}
@@ -200,7 +226,7 @@ func (r *repairBatch) withoutRewrittenKeys(ctx context.Context) ([]repairItem, e
 	if len(r.items) == 0 || r.items[0].Step == stepRow {
 		return r.items, nil
 	}
-	if r.selection.nominees != nil { // a cascade has few requests
+	if r.selection.nominees != nil && r.requests == 0 { // most cascades need no other, and their comparison has just ended
 		return r.items, nil
 	}
 	rewritten, err := r.table.comparison.keysWrittenSince(ctx)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
@@ -26,10 +25,6 @@ var (
 	}
 	usualOptions = Options{sortMemory: sortMemory, inspectedKeys: inspectedKeys}
 )
-
-func everyKey() *suspects {
-	return &suspects{bits: 1, verdicts: []policy.Message{unproven, unproven}, counted: map[*table]bool{}}
-}
 
 // outcome describes all that a comparison has found and planned, one fact on each line.
 func (w *world) outcome(c *comparison) (facts []string) {

@@ -161,7 +161,11 @@ func (s *selection) confirm(ctx context.Context, topics []*topic, report func(*R
 		return s.compare(ctx, topics, report)
 	}
 	topic := topics[0]
-	confirmed, err := topic.tables[0].comparison.confirmRows(ctx)
+	c := topic.tables[0].comparison
+	confirmed, err := c.confirmMessages(ctx)
+	if !confirmed && err == nil {
+		confirmed, err = c.confirmRows(ctx)
+	}
 	if err != nil && errcode.Of(err) != errcode.VerifyTopicUnreadable { // a full comparison handles a deleted topic
 		return fmt.Errorf("topic %s: %w", topic.name, err)
 	}

@@ -19,6 +19,11 @@ type suspects struct {
 	rows     suspectRows     // nil unless they are all that must be inspected
 }
 
+// everyKey returns the suspects of a comparison without a screening.
+func everyKey() *suspects {
+	return &suspects{bits: 1, verdicts: []policy.Message{unproven, unproven}, counted: map[*table]bool{}}
+}
+
 // source returns the cheapest way to inspect the keys.
 func (s *suspects) source() keySource {
 	if s.rows != nil {

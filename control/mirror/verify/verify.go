@@ -220,8 +220,8 @@ func (v *Verifier) Comparable(ctx context.Context, selected func(tablename.Ref) 
 // Repair carries out the plans of the last comparison.
 func (v *Verifier) Repair(ctx context.Context, send Send) error { return v.current.repair(ctx, send) }
 
-// Confirm compares the topics that had a plan again, and updates their results. If an automatic repair
-// has only published some rows, it may compare just those. The results then keep their Scanned.
+// Confirm compares the topics that had a plan again, and updates their results. After an automatic
+// repair, it may check just the repaired keys. The results then keep their Scanned.
 func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
 	if err := v.env.loadFormat(ctx); err != nil { // the repair may have been the first use of a key's new form
 		return err

@@ -54,6 +54,7 @@ type world struct {
 	notNull     string // a column
 	lookupError error
 	scans       int
+	lookups     int
 	secondScan  bool
 }
 
@@ -332,7 +333,9 @@ func (*world) EstimateRows(context.Context, tablename.Ref) (int64, error) { retu
 func (w *world) Scan(_ context.Context, name tablename.Ref, _ string, _ int, visit func(*event.Event) error) error {
 	w.scans++
 	for _, rows := range w.visibleRows(name.Table) {
-		w.must(visit(rows))
+		if err := visit(rows); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -344,6 +347,7 @@ const equatedIDs = 1_000_000
 func idOf(image []byte) int { return int(binary.LittleEndian.Uint32(image[1:])) % equatedIDs }
 
 func (w *world) Lookup(_ context.Context, name tablename.Ref, _ *event.Table, images [][]byte, visit func(*event.Event) error) error {
+	w.lookups++
 	for _, rows := range w.visibleRows(name.Table) {
 		if w.lookupError == nil && slices.ContainsFunc(images, func(image []byte) bool { return idOf(image) == idOf(rows.Raw) }) {
 			w.must(visit(rows))
