@@ -56,7 +56,7 @@ type Position struct {
 // The date 0000-00-00 is the zero time.Time. Any other date that does not exist, such
 // as 2026-02-00, is a string.
 //
-// Short strings share blocks of 256 bytes, so one that you keep holds at most that much memory.
+// Numbers and short strings share blocks of 256 bytes, so one that you keep holds at most that much memory.
 type Row map[string]any
 
 // Scan copies the row into the struct that dst points to.

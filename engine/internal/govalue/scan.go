@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unsafe"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -19,6 +20,13 @@ type field struct {
 	index     []int
 	column    string // from the tag, or ""
 	isScanner bool
+	direct    direct
+}
+
+// direct sets a field without reflection. It is zero for the fields of embedded structs, and for most types.
+type direct struct {
+	copy   copier
+	offset uintptr
 }
 
 // matchers has a *sync.Pool of *matcher for each struct type.
@@ -29,12 +37,19 @@ var matchers sync.Map
 type matcher struct {
 	fields  map[string][]*field // by folded column name
 	matches []match
+	pending []pending
 }
 
 type match struct {
 	column string
+	direct direct // of the only field
 	fields []*field
-	value  any
+}
+
+// pending is a value that needs reflection.
+type pending struct {
+	*match
+	value any
 }
 
 // Scan copies a row into the struct that dst points to.
@@ -46,23 +61,24 @@ func Scan(row map[string]any, dst any) error {
 	if row == nil {
 		return errcode.New("cannot scan a nil row").WithFix("use After for an insert, and Before for a delete")
 	}
+	address := target.UnsafePointer()
 	target = target.Elem()
 	pool := matchersOf(target.Type())
 	m := pool.Get().(*matcher)
 	defer pool.Put(m)
-	if !m.load(row) {
+	defer m.dropPending()
+	if !m.load(row, address) {
 		if f := m.match(row); f != nil {
 			return errcode.Errorf("several columns match field %s of %T", f.name, dst).WithFix("name one in a db tag")
 		}
+		m.load(row, address)
 	}
-	for i := range m.matches {
-		c := &m.matches[i]
+	for _, c := range m.pending {
 		for _, f := range c.fields {
 			if err := f.set(target, c.value); err != nil {
 				return fmt.Errorf("cannot scan column %q into field %s of %T: %w", c.column, f.name, dst, err)
 			}
 		}
-		c.value = nil // it may be large
 	}
 	return nil
 }
@@ -76,14 +92,31 @@ func matchersOf(t reflect.Type) *sync.Pool {
 	return pool.(*sync.Pool)
 }
 
-// load takes the values of a row, and reports whether it has exactly the matched columns.
-func (m *matcher) load(row map[string]any) bool {
-	ok := len(row) == len(m.matches)
-	for i := 0; ok && i < len(m.matches); i++ {
-		c := &m.matches[i]
-		c.value, ok = row[c.column]
+// load reports whether a row has exactly the matched columns. It copies the values that need no
+// conversion into the struct at an address, and leaves the others pending. A false result needs no
+// undoing, because a column matches the same fields in every row.
+func (m *matcher) load(row map[string]any, address unsafe.Pointer) bool {
+	m.dropPending()
+	if len(row) != len(m.matches) {
+		return false
 	}
-	return ok
+	for i := range m.matches {
+		c := &m.matches[i]
+		value, found := row[c.column]
+		if !found {
+			return false
+		}
+		copied := c.direct.copy != nil && c.direct.copy(unsafe.Add(address, c.direct.offset), value)
+		if !copied && len(c.fields) > 0 {
+			m.pending = append(m.pending, pending{c, value})
+		}
+	}
+	return true
+}
+
+func (m *matcher) dropPending() {
+	clear(m.pending) // the values may be large
+	m.pending = m.pending[:0]
 }
 
 // match replaces the matches by those of a row. It fails if several columns match one field, and returns that.
@@ -91,7 +124,7 @@ func (m *matcher) match(row map[string]any) (ambiguous *field) {
 	clear(m.matches)
 	m.matches = m.matches[:0]
 	var filled []*field
-	for column, value := range row {
+	for column := range row {
 		from := len(filled)
 		for _, f := range m.fields[fold(column)] {
 			if f.column != "" && !strings.EqualFold(f.column, column) {
@@ -102,7 +135,11 @@ func (m *matcher) match(row map[string]any) (ambiguous *field) {
 			}
 			filled = append(filled, f)
 		}
-		m.matches = append(m.matches, match{column, filled[from:], value})
+		c := match{column: column, fields: filled[from:]}
+		if len(c.fields) == 1 {
+			c.direct = c.fields[0].direct
+		}
+		m.matches = append(m.matches, c)
 	}
 	return nil
 }
@@ -121,10 +158,17 @@ func fieldsOf(t reflect.Type) map[string][]*field {
 		}
 		if whole = f.Index; f.IsExported() && column != "-" {
 			key := fold(cmp.Or(column, f.Name))
-			fields[key] = append(fields[key], &field{f.Name, f.Index, column, isScanner(f.Type)})
+			fields[key] = append(fields[key], &field{f.Name, f.Index, column, isScanner(f.Type), directOf(f)})
 		}
 	}
 	return fields
+}
+
+func directOf(f reflect.StructField) direct {
+	if len(f.Index) > 1 { // Offset counts from an embedded struct
+		return direct{}
+	}
+	return direct{copiers[f.Type], f.Offset}
 }
 
 // groupsFields reports whether an embedded type stands for its fields, and not for one value.

@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,39 @@ func TestAssign(t *testing.T) {
 		if err := assign(got, c.value); err != nil || !reflect.DeepEqual(got.Interface(), c.want) {
 			t.Errorf("%#v: got %#v, %v; want %#v", c.value, got, err, c.want)
 		}
+	}
+}
+
+// Each field has neighbors, which a wrong offset or size would change.
+func TestCopiersAgreeWithReflection(t *testing.T) {
+	values := []any{nil, int64(-7), int64(7), uint64(8), 1.5, "9", time.Unix(5, 0).UTC(), new("x"), (*int64)(nil), []byte("1")}
+	for typ := range copiers {
+		record := reflect.StructOf([]reflect.StructField{
+			{Name: "Left", Type: reflect.TypeFor[byte]()}, {Name: "V", Type: typ}, {Name: "Right", Type: reflect.TypeFor[byte]()},
+		})
+		got, want := reflect.New(record), reflect.New(record)
+		for _, value := range slices.Concat(values, values) {
+			err := Scan(map[string]any{"v": value}, got.Interface())
+			wantErr := store(want.Elem().Field(1), value)
+			if (err == nil) != (wantErr == nil) || !reflect.DeepEqual(got.Interface(), want.Interface()) {
+				t.Errorf("%#v into %s: got %v, %v; want %v, %v", value, typ, got, err, want, wantErr)
+			}
+		}
+	}
+}
+
+func TestScanCopiesIntoEmbeddedAndRepeatedFields(t *testing.T) {
+	type Inner struct{ ID int64 }
+	type target struct {
+		Kept int64
+		Inner
+		Name  string
+		Alias *string `db:"name"`
+	}
+	var got target
+	err := Scan(map[string]any{"id": int64(1), "name": "x"}, &got)
+	if want := (target{Inner: Inner{1}, Name: "x", Alias: new("x")}); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
 

@@ -11,13 +11,12 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/strblock"
 )
 
 // A Converter converts row images. The zero value is ready to use. It is not safe for concurrent use.
 type Converter struct {
-	buf     []byte
-	strings strblock.Maker
+	buf   []byte
+	boxes boxer
 }
 
 // Row converts a row image, which may be nil. It takes the columns that the image omits
@@ -49,13 +48,15 @@ func (c *Converter) convert(v *event.Value) (any, error) {
 	class, raw := v.Column().Class, v.Raw()
 	switch class {
 	case event.ClassInt, event.ClassYear:
-		return v.Int64()
+		n, err := v.Int64()
+		return c.boxes.number(n), err
 	case event.ClassUint, event.ClassBit:
-		return v.Uint64()
+		n, err := v.Uint64()
+		return c.boxes.number(n), err
 	case event.ClassFloat:
 		return float32At(raw), nil
 	case event.ClassDouble:
-		return math.Float64frombits(binary.LittleEndian.Uint64(raw)), nil
+		return c.boxes.number(math.Float64frombits(binary.LittleEndian.Uint64(raw))), nil
 	case event.ClassVector:
 		vector := make([]float32, len(raw)/4)
 		for i := range vector {
@@ -79,7 +80,7 @@ func (c *Converter) convert(v *event.Value) (any, error) {
 	case event.ClassDatetime, event.ClassTimestamp:
 		return date(time.DateTime, string(text)), err
 	}
-	return c.strings.String(text), err
+	return c.boxes.text(text), err
 }
 
 func float32At(b []byte) float32 { return math.Float32frombits(binary.LittleEndian.Uint32(b)) }

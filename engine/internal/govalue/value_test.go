@@ -1,9 +1,13 @@
 package govalue
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -54,6 +58,63 @@ func checkValues(t *testing.T, values []event.Value) {
 	for i := range values {
 		if want, ok := plainValue(t, &values[i]); ok && !reflect.DeepEqual(got[i], want) {
 			t.Fatalf("%s %x: got %#v, want %#v", values[i].Column().SQLType, values[i].Raw(), got[i], want)
+		}
+	}
+}
+
+// Only the boxed values keep their blocks alive, while other blocks are collected and their memory is reused.
+func TestKeptValuesStayIntact(t *testing.T) {
+	var b boxer
+	var got, want []any
+	for i := range 20_000 {
+		text := bytes.Repeat([]byte{byte(i)}, i%70)
+		boxed := [...]any{b.text(text), b.number(int64(-i)), b.number(uint64(i) << 40), b.number(float64(i) / 3)}
+		plain := [...]any{string(text), int64(-i), uint64(i) << 40, float64(i) / 3}
+		clear(text)
+		if i%13 == 0 {
+			got = append(got, boxed[i%4])
+			want = append(want, plain[i%4])
+		}
+		if i%2000 == 0 {
+			runtime.GC()
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Error("a kept value has changed")
+	}
+}
+
+func TestKeptRowsStayIntact(t *testing.T) {
+	images, record := wideImages(t, 50)
+	var c Converter
+	var rows []map[string]any
+	for _, image := range images {
+		row, err := c.Row(image, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows = append(rows, row)
+		scanned := reflect.New(record)
+		if err := Scan(row, scanned.Interface()); err != nil {
+			t.Fatal(err)
+		}
+		if label := scanned.Elem().Field(3); !label.IsNil() {
+			label.Elem().SetString("the caller owns this")
+		}
+	}
+	runtime.GC()
+	for i, image := range images {
+		for _, v := range image {
+			var got, want string
+			if value := rows[i][v.Column().Name]; value != nil {
+				got = fmt.Sprint(value)
+			}
+			if text, err := v.AppendText(nil); err == nil {
+				want = string(text)
+			}
+			if got != want {
+				t.Fatalf("row %d, %s: got %q, want %q", i, v.Column().Name, got, want)
+			}
 		}
 	}
 }
