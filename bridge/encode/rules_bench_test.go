@@ -25,6 +25,8 @@ var measuredRules = []struct {
 	{"compute-constant", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"region": "'eu'"}}}}},
 	{"compute-string", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"customer_id": "string(customer_id)"}}}}},
 	{"compute-decimal", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"cents": "int(price * 100)"}}}}},
+	{"compute-product", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"total": "price * status"}}}}},
+	{"compute-cel", transform.Rules{Columns: []transform.ColumnRule{{Compute: map[string]string{"login": "email.lowerAscii()"}}}}},
 	{"route", transform.Rules{Routes: []transform.Route{{Regex: `bench\.(.*)`, Topic: "all.$1"}}}},
 	{"route-unique-keys", transform.Rules{Routes: []transform.Route{{Topic: "all", KeyField: "__source", KeyValue: "{schema}.{table}"}}}},
 	{"partition-by-column", transform.Rules{Partitioning: []transform.PartitionRule{{By: "columns", Columns: []string{"customer_id"}}}}},
@@ -56,7 +58,7 @@ func eventEncoder(t testing.TB, rules transform.Rules) func() {
 func TestRulesDoNotAllocate(t *testing.T) {
 	for _, c := range measuredRules {
 		hasCondition := slices.ContainsFunc(c.rules.Filters, func(f transform.FilterRule) bool { return f.Where != "" })
-		if hasCondition || c.name == "compute-decimal" { // CEL boxes its operands
+		if hasCondition || c.name == "compute-cel" || c.name == "compute-product" { // CEL boxes its operands, and a decimal is written by way of its text
 			continue
 		}
 		if n := testing.AllocsPerRun(50, eventEncoder(t, c.rules)); n > 0 {

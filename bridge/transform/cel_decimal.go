@@ -6,6 +6,8 @@ import (
 	"errors"
 	"math"
 	"reflect"
+	"slices"
+	"strconv"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/operators"
@@ -54,8 +56,7 @@ func decimalLibrary() []cel.EnvOption {
 // wholePart drops the fraction of a decimal, as int() does for a double.
 func wholePart(x exact) ref.Val {
 	if x.long == nil {
-		whole, _ := x.split()
-		return types.Int(whole)
+		return types.Int(x.truncated().units)
 	}
 	if n := x.long.BigInt(); n.IsInt64() {
 		return types.Int(n.Int64())
@@ -133,8 +134,18 @@ func (x exact) decimal() decimal.Decimal {
 
 // text keeps trailing zeros, as SELECT does.
 func (x exact) text() string {
-	d := x.decimal()
-	return d.StringFixed(max(-d.Exponent(), 0))
+	if x.long != nil {
+		return x.long.StringFixed(max(-x.long.Exponent(), 0))
+	}
+	text := strconv.AppendInt(make([]byte, 0, shortDigits+3), x.units, 10)
+	first := bytes.Count(text, []byte("-"))
+	for len(text)-first <= x.scale {
+		text = slices.Insert(text, first, '0')
+	}
+	if x.scale > 0 {
+		text = slices.Insert(text, len(text)-x.scale, '.')
+	}
+	return string(text)
 }
 
 // split returns the parts of a short value. Both have its sign, and the fraction has shortDigits.
@@ -154,25 +165,56 @@ func (x exact) Subtract(o ref.Val) ref.Val     { return x.apply(decimal.Decimal.
 const shortLimit = 1e18
 
 func (x exact) Add(o ref.Val) ref.Val {
-	y, short := x.bothShort(o)
-	if short && x.scale == y.scale && math.Abs(float64(x.units)+float64(y.units)) < shortLimit {
-		return exact{units: x.units + y.units, scale: x.scale}
+	if y, ok := o.(exact); ok {
+		if sum, ok := x.plus(y); ok {
+			return sum
+		}
 	}
 	return x.apply(decimal.Decimal.Add, o)
 }
 
 func (x exact) Multiply(o ref.Val) ref.Val {
-	y, short := x.bothShort(o)
-	if short && x.scale+y.scale <= shortDigits && math.Abs(float64(x.units)*float64(y.units)) < shortLimit {
-		return exact{units: x.units * y.units, scale: x.scale + y.scale}
+	if y, ok := o.(exact); ok {
+		if product, ok := x.times(y); ok {
+			return product
+		}
 	}
 	return x.apply(decimal.Decimal.Mul, o)
 }
 
-func (x exact) bothShort(o ref.Val) (exact, bool) {
-	y, ok := o.(exact)
-	return y, ok && x.long == nil && y.long == nil
+// isShort reports whether x has at most shortDigits, so that the sum of two such values cannot overflow.
+func (x exact) isShort() bool {
+	inRange := -shortLimit < x.units && x.units < shortLimit
+	return x.long == nil && x.scale <= shortDigits && inRange
 }
+
+// plus returns the sum, if it and both operands are short.
+func (x exact) plus(y exact) (_ exact, ok bool) {
+	if x.scale > y.scale {
+		x, y = y, x
+	}
+	if !y.isShort() {
+		return exact{}, false
+	}
+	digits := y.scale - x.scale
+	x, ok = x.times(exact{units: int64(math.Pow10(digits)), scale: digits}) // 1.00 appends two zeros
+	x.units += y.units
+	return x, ok && x.isShort()
+}
+
+// times returns the product, if it is short.
+func (x exact) times(y exact) (_ exact, ok bool) {
+	product := exact{units: x.units * y.units, scale: x.scale + y.scale}
+	overflows := math.Abs(float64(x.units)*float64(y.units)) >= shortLimit
+	if x.long != nil || y.long != nil || overflows || !product.isShort() {
+		return exact{}, false
+	}
+	return product, true
+}
+
+// negated and truncated are only for short values.
+func (x exact) negated() exact   { return exact{units: -x.units, scale: x.scale} }
+func (x exact) truncated() exact { return exact{units: x.units / int64(math.Pow10(x.scale))} }
 
 func (x exact) ConvertToNative(reflect.Type) (any, error) { return nil, errors.ErrUnsupported }
 

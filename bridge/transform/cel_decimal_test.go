@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
 	"github.com/shopspring/decimal"
 )
 
@@ -23,6 +24,14 @@ func FuzzShortDecimal(f *testing.F) {
 		wantX, wantY := decimal.RequireFromString(a), decimal.RequireFromString(b)
 		if got := x.Compare(y); got != types.Int(wantX.Cmp(wantY)) || !x.decimal().Equal(wantX) {
 			t.Errorf("%s is read as %s, and compares to %s as %v", a, x.decimal(), b, got)
+		}
+		for _, c := range []struct {
+			got  ref.Val
+			want decimal.Decimal
+		}{{x, wantX}, {x.Add(y), wantX.Add(wantY)}, {x.Multiply(y), wantX.Mul(wantY)}} {
+			if got, want := c.got.(exact).text(), exactOf(c.want).text(); got != want {
+				t.Errorf("%s and %s give %s, want %s", a, b, got, want)
+			}
 		}
 	})
 }

@@ -44,11 +44,13 @@ type computed struct {
 	index    int          // in the projection
 
 	form        form
-	constant    []byte // the raw result; see constantForm
-	handlesNull bool   // the expression mentions null, so it decides what a NULL gives
+	formula     formula // may be nil; see generalForm
+	constant    []byte  // the raw result; see constantForm
+	handlesNull bool    // the expression mentions null, so it decides what a NULL gives
 }
 
-// form says how a result is found. Only generalForm runs CEL for each row, which allocates.
+// form says how a result is found. Only generalForm runs CEL, which allocates, for each row
+// that its formula leaves open.
 type form uint8
 
 const (
@@ -203,6 +205,9 @@ func (c *computed) describe(t *event.Table) error {
 		return err
 	}
 	c.column = result.Columns[0]
+	if c.form == generalForm && len(c.inputs) > 0 {
+		c.formula = c.formulaOf(root)
+	}
 	return c.evaluateConstants(t)
 }
 

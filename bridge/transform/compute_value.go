@@ -68,6 +68,12 @@ func (c *computed) value(r *event.Row, column *event.Column, b *Buffer) (_ event
 		}
 	}
 	start := len(b.text)
+	if c.formula != nil {
+		if text, ok := c.appendFormula(b.text, r, column); ok {
+			b.text = text
+			return event.NewValue(column, text[start:]), nil
+		}
+	}
 	switch {
 	case c.form == constantForm:
 		return event.NewValue(column, c.constant), nil
