@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -68,14 +67,14 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 	switch {
 	case len(doc) == 0:
 		return append(dst, "null"...), nil
-	case doc[0] == JSONAsText && json.Valid(doc[1:]):
+	case doc[0] == JSONAsText && jsonwrite.Valid(doc[1:]):
 		return appendOneLine(dst, doc[1:]), nil
 	case doc[0] == JSONAsText:
 		// MySQL 5.7 prints invalid JSON: it leaves the line breaks of base64
 		// values and, in early releases, U+001F unescaped.
 		text := bytes.ReplaceAll(doc[1:], []byte("\n"), []byte(`\n`))
 		text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`))
-		if !json.Valid(text) {
+		if !jsonwrite.Valid(text) {
 			return dst, errJSON
 		}
 		return appendOneLine(dst, text), nil

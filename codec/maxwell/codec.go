@@ -2,7 +2,6 @@ package maxwell
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math/bits"
@@ -286,7 +285,7 @@ func appendLikely(dst []byte, v *event.Value) ([]byte, error) {
 		return nil, err
 	}
 	doc := dst[at:]
-	if !json.Valid(doc) {
+	if !jsonwrite.Valid(doc) {
 		return jsonwrite.Close(dst, at), nil
 	}
 	// Shift the text over the quote. Line breaks occur only between tokens, so

@@ -71,7 +71,7 @@ func isLine(m *sink.Message) bool {
 	if len(v) == 0 || v[0] <= ' ' || v[len(v)-1] <= ' ' {
 		return false
 	}
-	if !m.JSON && (bytes.ContainsRune(v, '\n') || bytes.ContainsRune(v, '\r') || !json.Valid(v)) {
+	if !m.JSON && (bytes.ContainsRune(v, '\n') || bytes.ContainsRune(v, '\r') || !jsonwrite.Valid(v)) {
 		return false
 	}
 	return m.UTF8 || utf8.Valid(v)
