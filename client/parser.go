@@ -105,14 +105,21 @@ func (p *parser) addKnownColumns(image *[]Column, last *lastImage, tag byte, b [
 		value := ""
 		if fits && bytes.HasPrefix(message, f.head) && bytes.Equal(message[valueTo:], f.tail) {
 			value = p.text.String(message[valueFrom:valueTo])
-		} else if f = &last.withoutValue[i]; !bytes.Equal(message, f.head) {
+		} else if bytes.Equal(message, last.withoutValue[i].head) {
+			f = &last.withoutValue[i]
+		} else {
 			break
 		}
 		// Copying the struct as a whole is slower while the collector runs.
 		c := &columns[i]
-		c.Index, c.SQLType = f.column.Index, f.column.SQLType
-		c.Key, c.Updated, c.Null = f.column.Key, f.column.Updated, f.column.Null
-		c.Name, c.Value, c.MySQLType = f.column.Name, value, f.column.MySQLType
+		c.Index = f.column.Index
+		c.SQLType = f.column.SQLType
+		c.Name = f.column.Name
+		c.Key = f.column.Key
+		c.Updated = f.column.Updated
+		c.Null = f.column.Null
+		c.Value = value
+		c.MySQLType = f.column.MySQLType
 		size = to
 	}
 	*image = columns[:i]

@@ -85,7 +85,8 @@ func (v *variable) formula() formula {
 	if x, isConstant := v.constant.(exact); isConstant {
 		return constantFormula(x)
 	}
-	if v.constant != nil || v.typ != cel.IntType && v.typ != decimalType {
+	isNumber := v.typ == cel.IntType || v.typ == decimalType
+	if v.constant != nil || !isNumber {
 		return nil
 	}
 	return func(r *event.Row) (exact, bool) {
