@@ -34,10 +34,12 @@ func appendDay(dst []byte, y, m, d uint) []byte {
 }
 
 // digitPair returns the two characters of n < 100, the first in the low byte.
-func digitPair(n uint) uint64 { return uint64(digitPairs[uint8(n)]) }
+func digitPair(n uint) uint64 { return digitPairs[uint8(n)] }
 
-var digitPairs = func() (t [256]uint16) {
-	for n := range uint16(100) {
+// The entries of digitPairs are whole words. If the compiler knew the value of a
+// byte of a date or clock, it would split their store into as many as seven.
+var digitPairs = func() (t [256]uint64) {
+	for n := range uint64(100) {
 		t[n] = '0' + n/10 | ('0'+n%10)<<8
 	}
 	return t

@@ -3,12 +3,15 @@
 // of spare capacity after their result.
 package inttext
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // triples holds the text of 000 to 999, with the first digit in the low byte. Its
-// length lets a mask replace the bounds check.
-var triples = func() (t [1024]uint32) {
-	for i := range uint32(1000) {
+// length lets a mask replace the bounds check. Its entries are whole words, for appendWord.
+var triples = func() (t [1024]uint64) {
+	for i := range uint64(1000) {
 		t[i] = ('0' + i/100) | ('0'+i/10%10)<<8 | ('0'+i%10)<<16
 	}
 	return t
@@ -17,10 +20,14 @@ var triples = func() (t [1024]uint32) {
 // six returns the six digits of u < 1e6, in the order of triples.
 func six(u uint64) uint64 {
 	high := u * (1<<32/1000 + 1) >> 32 // u / 1000
-	return uint64(triples[high&1023]) | uint64(triples[(u-high*1e3)&1023])<<24
+	return triples[high&1023] | triples[(u-high*1e3)&1023]<<24
 }
 
-// appendWord appends the n low bytes of text.
+// skip drops the first n digits of text. It rotates instead of shifting, for appendWord.
+func skip(text uint64, n int) uint64 { return bits.RotateLeft64(text, -8*n) }
+
+// appendWord appends the n low bytes of text with one store. If the compiler knew
+// the value of any byte of text, it would split that into as many as five.
 func appendWord(dst []byte, text uint64, n int) []byte {
 	return binary.LittleEndian.AppendUint64(dst, text)[:len(dst)+n]
 }
@@ -29,11 +36,11 @@ func appendWord(dst []byte, text uint64, n int) []byte {
 // processor predicts the length, so later writes need not wait for it.
 func AppendUint(dst []byte, u uint64) []byte {
 	if u < 1e3 {
-		switch text := uint64(triples[u]); {
+		switch text := triples[u]; {
 		case u >= 100:
 			return appendWord(dst, text, 3)
 		case u >= 10:
-			return appendWord(dst, text>>8, 2)
+			return appendWord(dst, skip(text, 1), 2)
 		}
 		return append(dst, '0'+byte(u))
 	}
@@ -51,9 +58,9 @@ func AppendUint(dst []byte, u uint64) []byte {
 	case u >= 1e5:
 		return appendWord(dst, text, 6)
 	case u >= 1e4:
-		return appendWord(dst, text>>8, 5)
+		return appendWord(dst, skip(text, 1), 5)
 	}
-	return appendWord(dst, text>>16, 4)
+	return appendWord(dst, skip(text, 2), 4)
 }
 
 // AppendInt appends n, with a sign if it is negative.
