@@ -89,32 +89,43 @@ func AppendPlain(dst, s []byte) (_ []byte, ok bool) {
 	out := dst[at : at+n+2]
 	out[0], out[n+1] = '"', '"'
 	out = out[1 : n+1]
-	if n < 8 {
-		for i, c := range s {
-			if !isPlain(c) {
-				return dst, false
-			}
-			out[i] = c
+	// Most texts are short. Two pieces that may overlap cover them without a loop or a call.
+	le := binary.LittleEndian
+	switch {
+	case n > 16:
+		if ok = allPlain(s); ok {
+			copy(out, s)
 		}
-		return dst[:at+n+2], true
+	case n >= 8:
+		first, last := le.Uint64(s), le.Uint64(s[n-8:])
+		le.PutUint64(out, first)
+		le.PutUint64(out[n-8:], last)
+		ok = special(first)|special(last) == 0
+	case n >= 4:
+		first, last := le.Uint32(s), le.Uint32(s[n-4:])
+		le.PutUint32(out, first)
+		le.PutUint32(out[n-4:], last)
+		ok = special(uint64(first)|uint64(last)<<32) == 0
+	case n > 0:
+		first, middle, last := s[0], s[n/2], s[n-1]
+		out[0], out[n/2], out[n-1] = first, middle, last
+		ok = isPlain(first) && isPlain(middle) && isPlain(last)
+	default:
+		ok = true
 	}
-	if !allPlain(s) {
+	if !ok {
 		return dst, false
 	}
-	copy(out, s)
 	return dst[:at+n+2], true
 }
 
-// allPlain reports whether s, which has at least eight bytes, has no special one. Its
+// allPlain reports whether s, which has at least 16 bytes, has no special one. Its
 // last read may overlap the one before it.
 func allPlain(s []byte) bool {
 	le := binary.LittleEndian
-	if len(s) < 32 {
-		found := special(le.Uint64(s[len(s)-8:]))
-		for ; len(s) > 8; s = s[8:] {
-			found |= special(le.Uint64(s))
-		}
-		return found == 0
+	if len(s) <= 32 {
+		first, last := (*[16]byte)(s), (*[16]byte)(s[len(s)-16:])
+		return (marks(le.Uint64(first[:]))|marks(le.Uint64(first[8:]))|marks(le.Uint64(last[:]))|marks(le.Uint64(last[8:])))&bytetable.HighBits == 0
 	}
 	for b := (*[32]byte)(s[len(s)-32:]); ; b, s = (*[32]byte)(s), s[32:] {
 		if (marks(le.Uint64(b[:]))|marks(le.Uint64(b[8:]))|marks(le.Uint64(b[16:]))|marks(le.Uint64(b[24:])))&bytetable.HighBits != 0 {
@@ -143,13 +154,16 @@ func appendEscaped(dst, s []byte) []byte {
 
 // appendValid is appendEscaped for valid UTF-8.
 func appendValid(dst, s []byte) []byte {
-	for rest := s; len(rest) > 0; {
-		_, rest, _ = bytes.Cut(rest, []byte("\xe2\x80"))
-		if len(rest) > 0 && rest[0]&^1 == 0xa8 { // U+2028 or U+2029
+	for rest := s; ; {
+		i := bytes.IndexByte(rest, 0xe2)
+		if i < 0 {
+			return EscapeASCII(dst, s)
+		}
+		rest = rest[i+1:]
+		if len(rest) >= 2 && rest[0] == 0x80 && rest[1]&^1 == 0xa8 { // U+2028 or U+2029
 			return appendRunes(dst, s)
 		}
 	}
-	return EscapeASCII(dst, s)
 }
 
 // appendRunes is appendEscaped for the rare text in which more than ASCII needs escapes.
