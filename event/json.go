@@ -31,7 +31,8 @@ const (
 	jsonOpaque      = 0x0f
 )
 
-var jsonLiterals = [3]string{"null", "true", "false"}
+// jsonMinBytes has the fewest bytes that value may read of a type without another check.
+var jsonMinBytes = [...]uint8{jsonLiteral: 1, jsonInt16: 2, jsonUint16: 2, jsonInt32: 4, jsonUint32: 4, jsonInt64: 8, jsonUint64: 8, jsonDouble: 8, jsonOpaque: 1}
 
 // JSONAsText is the first byte of a JSON value that holds text instead of
 // MySQL's binary format. Snapshots use it; servers never log it.
@@ -82,11 +83,12 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 	if n := len(doc) + len(doc)/4; len(doc) > 1<<20 && n > cap(dst)-len(dst) {
 		dst = append(make([]byte, 0, len(dst)+n), dst...) // I9: allocate once; growing would create as much garbage again
 	}
-	w := jsonWriter{dst: dst, budget: len(doc), bareDoubles: bareDoubles}
-	if err := w.value(doc[0], doc[1:], 0); err != nil {
+	w := jsonWriter{budget: len(doc), bareDoubles: bareDoubles}
+	out, err := w.value(dst, doc[0], doc[1:], 0)
+	if err != nil {
 		return dst, err
 	}
-	return w.dst, nil
+	return out, nil
 }
 
 // appendOneLine appends valid JSON without its line breaks, which can only be white space.
@@ -104,7 +106,6 @@ func appendOneLine(dst, text []byte) []byte {
 // every value once; budget, its size, bounds the work on one that refers to the
 // same bytes again and again.
 type jsonWriter struct {
-	dst         []byte
 	budget      int
 	bareDoubles bool
 }
@@ -115,110 +116,94 @@ func (w *jsonWriter) spend(n int) bool {
 	return w.budget >= 0
 }
 
-// value writes the value of type typ that starts at the front of b.
-func (w *jsonWriter) value(typ byte, b []byte, depth int) error {
+// value appends the value of type typ that starts at the front of b.
+func (w *jsonWriter) value(dst []byte, typ byte, b []byte, depth int) ([]byte, error) {
+	le := binary.LittleEndian
+	if int(typ) >= len(jsonMinBytes) || len(b) < int(jsonMinBytes[typ]) {
+		return nil, errJSON
+	}
 	switch typ {
 	case jsonSmallObject, jsonLargeObject, jsonSmallArray, jsonLargeArray:
 		if depth >= jsonDepth {
-			return errJSONDepth
+			return nil, errJSONDepth
 		}
-		return w.container(typ, b, depth)
+		return w.container(dst, typ, b, depth)
 	case jsonLiteral:
-		if len(b) < 1 || b[0] > 2 {
-			return errJSON
+		switch b[0] { // constants are appended without a call
+		case 0:
+			return append(dst, "null"...), nil
+		case 1:
+			return append(dst, "true"...), nil
+		case 2:
+			return append(dst, "false"...), nil
 		}
-		w.dst = append(w.dst, jsonLiterals[b[0]]...)
-		return nil
-	case jsonInt16, jsonUint16:
-		if len(b) < 2 {
-			return errJSON
-		}
-		u := binary.LittleEndian.Uint16(b)
-		if typ == jsonInt16 {
-			w.dst = inttext.AppendInt(w.dst, int64(int16(u)))
-		} else {
-			w.dst = inttext.AppendUint(w.dst, uint64(u))
-		}
-		return nil
-	case jsonInt32, jsonUint32:
-		if len(b) < 4 {
-			return errJSON
-		}
-		u := binary.LittleEndian.Uint32(b)
-		if typ == jsonInt32 {
-			w.dst = inttext.AppendInt(w.dst, int64(int32(u)))
-		} else {
-			w.dst = inttext.AppendUint(w.dst, uint64(u))
-		}
-		return nil
-	case jsonInt64, jsonUint64, jsonDouble:
-		if len(b) < 8 {
-			return errJSON
-		}
-		u := binary.LittleEndian.Uint64(b)
-		switch typ {
-		case jsonInt64:
-			w.dst = inttext.AppendInt(w.dst, int64(u))
-		case jsonUint64:
-			w.dst = inttext.AppendUint(w.dst, u)
-		default:
-			return w.double(math.Float64frombits(u))
-		}
-		return nil
+	case jsonInt16:
+		return inttext.AppendInt(dst, int64(int16(le.Uint16(b)))), nil
+	case jsonUint16:
+		return inttext.AppendUint(dst, uint64(le.Uint16(b))), nil
+	case jsonInt32:
+		return inttext.AppendInt(dst, int64(int32(le.Uint32(b)))), nil
+	case jsonUint32:
+		return inttext.AppendUint(dst, uint64(le.Uint32(b))), nil
+	case jsonInt64:
+		return inttext.AppendInt(dst, int64(le.Uint64(b))), nil
+	case jsonUint64:
+		return inttext.AppendUint(dst, le.Uint64(b)), nil
+	case jsonDouble:
+		return w.double(dst, math.Float64frombits(le.Uint64(b)))
 	case jsonString:
 		s, err := jsonBytes(b)
-		if err != nil {
-			return err
+		if err != nil || !w.spend(len(s)) {
+			return nil, errJSON
 		}
-		if !w.spend(len(s)) {
-			return errJSON
+		if out, ok := jsonwrite.AppendPlain(dst, s); ok {
+			return out, nil
 		}
-		w.quote(s)
-		return nil
+		return appendEscapedJSON(dst, s), nil
 	case jsonOpaque:
-		return w.opaque(b)
+		return w.opaque(dst, b)
 	}
-	return errJSON
+	return nil, errJSON
 }
 
-// container writes an object or array.
-func (w *jsonWriter) container(typ byte, b []byte, depth int) error {
+// container appends an object or array.
+func (w *jsonWriter) container(dst []byte, typ byte, b []byte, depth int) ([]byte, error) {
 	var c jsonContainer
 	if err := c.open(typ, b); err != nil {
-		return err
+		return nil, err
 	}
 	if !w.spend(c.n * c.entry()) {
-		return errJSON
+		return nil, errJSON
 	}
-	closing := byte(']')
+	opening, closing := byte('['), byte(']')
 	if c.object {
-		closing = '}'
-		w.dst = append(w.dst, '{')
-	} else {
-		w.dst = append(w.dst, '[')
+		opening, closing = '{', '}'
 	}
+	dst = append(dst, opening)
 	for i := range c.n {
 		if i > 0 {
-			w.dst = append(w.dst, ", "...)
+			dst = append(dst, ',', ' ')
 		}
 		if c.object {
 			key, err := c.key(i)
 			if err != nil || !w.spend(len(key)) {
-				return errJSON
+				return nil, errJSON
 			}
-			w.quote(key)
-			w.dst = append(w.dst, ": "...)
+			out, ok := jsonwrite.AppendPlain(dst, key)
+			if !ok {
+				out = appendEscapedJSON(dst, key)
+			}
+			dst = append(out, ':', ' ')
 		}
 		typ, b, err := c.value(i)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if err := w.value(typ, b, depth+1); err != nil {
-			return err
+		if dst, err = w.value(dst, typ, b, depth+1); err != nil {
+			return nil, err
 		}
 	}
-	w.dst = append(w.dst, closing)
-	return nil
+	return append(dst, closing), nil
 }
 
 // jsonContainer is a view on an object or array: number of elements, size in
@@ -308,115 +293,103 @@ func jsonBytes(b []byte) ([]byte, error) {
 	return b[size:][:n], nil
 }
 
-// double writes a floating-point number.
-func (w *jsonWriter) double(f float64) error {
+// double appends a floating-point number.
+func (w *jsonWriter) double(dst []byte, f float64) ([]byte, error) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return errJSON
+		return nil, errJSON
 	}
-	start := len(w.dst)
-	w.dst = appendFloat(w.dst, f, 64)
+	start := len(dst)
+	dst = appendFloat(dst, f, 64)
 	if w.bareDoubles {
-		return nil
+		return dst, nil
 	}
-	for _, x := range w.dst[start:] {
+	for _, x := range dst[start:] {
 		if x == '.' || x == 'e' {
-			return nil
+			return dst, nil
 		}
 	}
-	w.dst = append(w.dst, ".0"...)
-	return nil
+	return append(dst, ".0"...), nil
 }
 
-// opaque writes a value of a type that JSON does not have: the type code, a
+// opaque appends a value of a type that JSON does not have: the type code, a
 // length and the bytes.
-func (w *jsonWriter) opaque(b []byte) error {
-	if len(b) < 1 {
-		return errJSON
-	}
+func (w *jsonWriter) opaque(dst, b []byte) ([]byte, error) {
 	typ := b[0]
 	b, err := jsonBytes(b[1:])
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if !w.spend(len(b)) {
-		return errJSON
+		return nil, errJSON
 	}
 	switch typ {
 	case TypeNewDecimal:
 		if len(b) < 2 {
-			return errJSON
+			return nil, errJSON
 		}
 		p, s := int(b[0]), int(b[1])
 		if p < 1 || p > 81 || s > p {
-			return errJSON
+			return nil, errJSON
 		}
-		w.dst, err = appendDecimal(w.dst, b[2:], p, s)
-		return err
+		return appendDecimal(dst, b[2:], p, s)
 	case TypeDate, TypeTime, TypeDatetime, TypeTimestamp:
 		if len(b) != 8 {
-			return errJSON
+			return nil, errJSON
 		}
-		return w.temporal(typ, int64(binary.LittleEndian.Uint64(b)))
+		return appendJSONTemporal(dst, typ, int64(binary.LittleEndian.Uint64(b)))
 	}
-	w.dst = append(w.dst, `"base64:type`...)
-	w.dst = inttext.AppendUint(w.dst, uint64(typ))
-	w.dst = append(w.dst, ':')
+	dst = append(dst, `"base64:type`...)
+	dst = inttext.AppendUint(dst, uint64(typ))
+	dst = append(dst, ':')
 	// The server's base64 breaks lines after 76 characters, here escaped.
 	for len(b) > 57 {
-		w.dst = base64.StdEncoding.AppendEncode(w.dst, b[:57])
-		w.dst = append(w.dst, `\n`...)
+		dst = base64.StdEncoding.AppendEncode(dst, b[:57])
+		dst = append(dst, `\n`...)
 		b = b[57:]
 	}
-	w.dst = base64.StdEncoding.AppendEncode(w.dst, b)
-	w.dst = append(w.dst, '"')
-	return nil
+	dst = base64.StdEncoding.AppendEncode(dst, b)
+	return append(dst, '"'), nil
 }
 
-// temporal writes a date or time in the server's 64-bit packed form: sign,
+// appendJSONTemporal appends a date or time in the server's 64-bit packed form: sign,
 // packed date and time, 24 bits of microseconds.
-func (w *jsonWriter) temporal(typ byte, v int64) error {
-	w.dst = append(w.dst, '"')
+func appendJSONTemporal(dst []byte, typ byte, v int64) ([]byte, error) {
+	dst = append(dst, '"')
 	if v < 0 {
 		if v == math.MinInt64 {
-			return errJSON
+			return nil, errJSON
 		}
 		v = -v
-		w.dst = append(w.dst, '-')
+		dst = append(dst, '-')
 	}
 	micros, u := uint64(v&0xffffff), uint64(v>>24)
 	if micros > 999999 {
-		return errJSON
+		return nil, errJSON
 	}
 	switch typ {
 	case TypeTime:
-		w.dst = appendClock(w.dst, uint(u>>12)&0x3ff, uint(u>>6)&63, uint(u)&63)
+		dst = appendClock(dst, uint(u>>12)&0x3ff, uint(u>>6)&63, uint(u)&63)
 	case TypeDate:
 		ym := uint(u >> 22)
 		if ym/13 > 9999 {
-			return errJSON
+			return nil, errJSON
 		}
-		w.dst = append(appendDay(w.dst, ym/13, ym%13, uint(u>>17)&31), '"')
-		return nil
+		return append(appendDay(dst, ym/13, ym%13, uint(u>>17)&31), '"'), nil
 	default:
 		var err error
-		if w.dst, err = appendPackedDatetime(w.dst, u); err != nil {
-			return errJSON
+		if dst, err = appendPackedDatetime(dst, u); err != nil {
+			return nil, errJSON
 		}
 	}
-	w.dst = inttext.AppendFixed(append(w.dst, '.'), micros, 6)
-	w.dst = append(w.dst, '"')
-	return nil
+	dst = inttext.AppendFixed(append(dst, '.'), micros, 6)
+	return append(dst, '"'), nil
 }
 
-// quote writes a string of the document with the server's escapes. Bytes that
+// appendEscapedJSON appends a string of a document with the server's escapes. Bytes that
 // are not UTF-8 become U+FFFD.
-func (w *jsonWriter) quote(s []byte) {
-	if out, ok := jsonwrite.AppendPlain(w.dst, s); ok {
-		w.dst = w.dst[:len(out)]
-		return
-	}
+func appendEscapedJSON(dst, s []byte) []byte {
 	if !bytetable.ValidUTF8(s) {
 		s = appendValid(nil, s)
 	}
-	w.dst = append(jsonwrite.EscapeASCII(append(w.dst, '"'), s), '"')
+	return append(jsonwrite.EscapeASCII(append(dst, '"'), s), '"')
 }
