@@ -21,6 +21,8 @@ func Bare(c *event.Column) Writer {
 		return appendInt32
 	case c.Class == event.ClassInt && c.Type == event.TypeLongLong:
 		return appendInt64
+	case c.Class == event.ClassUint && (c.Type == event.TypeLong || c.Type == event.TypeLongLong):
+		return appendUint
 	}
 	return appendBare
 }
@@ -37,6 +39,16 @@ func appendInt32(dst []byte, v *event.Value) ([]byte, error) {
 func appendInt64(dst []byte, v *event.Value) ([]byte, error) {
 	if raw := v.Raw(); len(raw) == 8 {
 		return inttext.AppendInt(dst, int64(binary.LittleEndian.Uint64(raw))), nil
+	}
+	return v.AppendText(dst)
+}
+
+func appendUint(dst []byte, v *event.Value) ([]byte, error) {
+	switch raw := v.Raw(); len(raw) {
+	case 4:
+		return inttext.AppendUint(dst, uint64(binary.LittleEndian.Uint32(raw))), nil
+	case 8:
+		return inttext.AppendUint(dst, binary.LittleEndian.Uint64(raw)), nil
 	}
 	return v.AppendText(dst)
 }
