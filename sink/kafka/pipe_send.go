@@ -102,7 +102,7 @@ func (b *broker) hasBacklog() bool {
 
 // wakeForBacklog wakes the senders that were waiting for more messages. Caller holds mu.
 func (ses *session) wakeForBacklog() {
-	if ses.bytes.Load() < ses.s.o.pipelineBytes {
+	if ses.bytes < ses.s.o.pipelineBytes {
 		return
 	}
 	for _, b := range ses.brokers {

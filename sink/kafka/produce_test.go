@@ -54,8 +54,8 @@ func FuzzHandle(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ses.msgs.Add(1)
-			ses.bytes.Add(int64(msgs[i].Size()))
+			ses.msgs++
+			ses.bytes += int64(msgs[i].Size())
 			l.enqueue(wire.NewEntry(&msgs[i], msgs[i].Size()))
 			l.lead(br)
 		}
@@ -72,8 +72,8 @@ func FuzzHandle(f *testing.F) {
 		ses.fail(sink.ErrReset)
 		p.err = err
 		p.giveBack()
-		if ok, errs := owner.count(); ok+len(errs) != len(msgs) || ses.msgs.Load() != 0 || ses.bytes.Load() != 0 {
-			t.Fatalf("%d done, %d failed of %d; in flight %d", ok, len(errs), len(msgs), ses.msgs.Load())
+		if ok, errs := owner.count(); ok+len(errs) != len(msgs) || ses.msgs != 0 || ses.bytes != 0 {
+			t.Fatalf("%d done, %d failed of %d; in flight %d", ok, len(errs), len(msgs), ses.msgs)
 		}
 		for _, l := range tl.lanes {
 			if l.waiting != nil {

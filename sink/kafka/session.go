@@ -20,8 +20,6 @@ type session struct {
 	ctl     *wire.Client
 	wake    chan struct{} // to the manager
 	space   chan struct{} // to Publish: something is done
-	msgs    atomic.Int64  // accepted and not done
-	bytes   atomic.Int64  // their payload
 	retries *atomic.Int64
 	txn     *transactor // transactional delivery; nil with other kinds
 
@@ -30,6 +28,8 @@ type session struct {
 
 	mu          sync.Mutex
 	err         error // why it ended; nil while active
+	msgs        int64 // accepted and not done
+	bytes       int64 // their payload
 	started     bool  // producerID and epoch are valid
 	renewing    bool  // no lane may send or search, because those two are about to change; see renewal.go
 	producerID  int64
@@ -138,15 +138,14 @@ func (ses *session) done(entries []wire.Entry, err error) {
 			m.Done(err)
 		}
 	}
-	ses.bytes.Add(-size)
-	if ses.msgs.Add(-n) == 0 {
-		ses.mu.Lock()
-		if ses.idle != nil && ses.msgs.Load() == 0 {
-			close(ses.idle)
-			ses.idle = nil
-		}
-		ses.mu.Unlock()
+	ses.mu.Lock()
+	ses.msgs -= n
+	ses.bytes -= size
+	if ses.idle != nil && ses.msgs == 0 {
+		close(ses.idle)
+		ses.idle = nil
 	}
+	ses.mu.Unlock()
 	notify(ses.space)
 }
 

@@ -211,8 +211,8 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 			ses.mu.Lock()
 			continue
 		}
-		ses.msgs.Add(1)
-		ses.bytes.Add(int64(size))
+		ses.msgs++
+		ses.bytes += int64(size)
 		if ses.txn != nil {
 			ses.txn.accept(l, wire.NewEntry(m, size), m.More)
 			continue
@@ -227,11 +227,10 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 	return len(msgs), nil
 }
 
-// fits says whether a message of size bytes may be accepted now. (I9)
+// fits says whether a message of size bytes may be accepted now (I9). Caller holds mu.
 func (ses *session) fits(size int) bool {
-	n := ses.msgs.Load()
-	hasRoom := n < ses.s.o.maxMessages && ses.bytes.Load()+int64(size) <= ses.s.o.Window
-	return n == 0 || hasRoom
+	hasRoom := ses.msgs < ses.s.o.maxMessages && ses.bytes+int64(size) <= ses.s.o.Window
+	return ses.msgs == 0 || hasRoom
 }
 
 // Flush implements sink.Sink. In transactional delivery it commits all published
@@ -254,7 +253,7 @@ func (s *Sink) awaitIdle(ctx context.Context) error {
 	}
 	for {
 		ses.mu.Lock()
-		if ses.msgs.Load() == 0 {
+		if ses.msgs == 0 {
 			ses.mu.Unlock()
 			return nil
 		}
@@ -313,18 +312,17 @@ func (s *Sink) Status() sink.Status {
 		return sink.Status{Err: err}
 	}
 	st := sink.Status{
-		InFlight: ses.msgs.Load(),
-		Bytes:    ses.bytes.Load(),
-		Retries:  s.retrier.count.Load(),
-		Commits:  s.counts.commits.Load(),
-		Spread:   s.counts.spread.Load(),
-		Hanging:  s.counts.hanging.Load(),
+		Retries: s.retrier.count.Load(),
+		Commits: s.counts.commits.Load(),
+		Spread:  s.counts.spread.Load(),
+		Hanging: s.counts.hanging.Load(),
 
 		Waiting:      s.searches.Load() > 0,
 		Throttled:    s.throttled.active(),
 		ThrottledFor: time.Duration(s.throttled.total.Load()),
 	}
 	ses.mu.Lock()
+	st.InFlight, st.Bytes = ses.msgs, ses.bytes
 	if ses.err != nil || ses.troubled > 0 {
 		st.Err = ses.lastErr
 	}
