@@ -26,6 +26,7 @@ func (c *topicReader) surfaceHiddenValues(t *table, m *entry, value *message.Val
 		if hidden && !old.IsNull() && !old.IsPlaceholder() {
 			value.Row = slices.DeleteFunc(value.Row, func(f message.Field) bool { return bytes.Equal(f.Name, old.Name) })
 			value.Row = append(value.Row, old)
+			value.RowText = nil
 		}
 	}
 }

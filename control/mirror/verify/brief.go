@@ -8,7 +8,7 @@ import (
 // brief is an entry without its details, in about 25 bytes. One digest stands for all columns.
 type brief struct {
 	entry        // with only the first 62 bits of key, and the first 40 of keyBytes
-	value uint64 // 48 bits of the sum of the table's columns; of a delete, keyNames
+	value uint64 // 48 bits of the sum of the table's columns, or see sumText; of a delete, keyNames
 
 	shape shape  // of a message
 	older []byte // of a row: 32 bits of its sum in each of the older shapes

@@ -92,8 +92,7 @@ func (c *comparison) findSuspects(ctx context.Context) (*suspects, error) {
 	case emptied: // a screening would read the topic to prove next to nothing
 		return everyKey(), c.topicReader.awaitSink(ctx)
 	}
-	s := newScreening(c.topicReader)
-	err := c.runStage(ctx, s, s.briefs)
+	s, err := c.screen(ctx)
 	return s.suspects, err
 }
 

@@ -97,6 +97,7 @@ type previews struct {
 	series   *encode.Series
 	unmasked bool
 	keysOnly bool // values are not decoded, and visitors get nil
+	verbatim bool // an insert's value may have only RowText
 }
 
 func (f *format) newPreviews(ctx context.Context, previewer *encode.Previewer) *previews {
@@ -114,7 +115,9 @@ func (p *previews) of(rows *event.Event, visit previewVisitor) (failed error) {
 		keyTypes, valueTypes = f.typesOf(to.Schemas.Key.Definition), f.typesOf(to.Schemas.Value.Definition)
 	}
 	decode := f.Value
-	if rows.Op == event.Insert {
+	if p.verbatim {
+		decode = f.InsertText
+	} else if rows.Op == event.Insert {
 		decode = f.Insert
 	}
 	_, err := p.series.Preview(rows, func(m *sink.Message) {

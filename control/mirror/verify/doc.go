@@ -23,10 +23,11 @@
 // in such a way, as after a new column, the inspection takes the screening's verdict and sorts nothing
 // for them. A stage that does not fit on the disk takes several passes, each for a range of key digests.
 //
-// Six shortcuts save reads. Each falls back on the full path, and a test compares it with that.
+// Seven shortcuts save work. Each falls back on the full path, and a test compares it with that.
 //
 //	Shortcut           Applies to                                    Falls back if
 //	smallTopics        many small tables, screened in one batch      one is large, altered or suspect
+//	verbatim           a mirror's rows, each digested as one text    many rows differ from their messages
 //	messageVisitor     values of keys that a stage does not need     a message can affect other keys
 //	suspectRows        a few suspects that each have one row         a lookup misses a row
 //	confirmation       a repair that has only published some rows    one of them is not proven equal

@@ -42,11 +42,19 @@ func asInserts(rows *event.Event) *event.Event {
 
 // digest visits the entry of each row, which is valid during the call, with its index in the batch.
 func (r *rowReader) digest(ctx context.Context, t *table, rows *event.Event, visit func(e *entry, row int64) error) error {
-	f, e := r.env.format, &r.current
+	f := r.env.format
 	return f.preview(ctx, f.shaped, asInserts(rows), func(m *sink.Message, key *message.Key, value *message.Value) error {
-		*e = entry{phase: phaseRow, index: e.index + 1, table: t.id, partition: m.Partition, columns: r.digester.appendColumns(e.columns[:0], value.Row)}
-		r.digester.setKey(e, key)
-		t.keyNames = e.keyNames
+		e := r.next(t, m, key)
+		e.columns = r.digester.appendColumns(e.columns, value.Row)
 		return visit(e, m.Sequence)
 	})
+}
+
+// next returns the entry of a table's next row, without its columns.
+func (r *rowReader) next(t *table, m *sink.Message, key *message.Key) *entry {
+	e := &r.current
+	*e = entry{phase: phaseRow, index: e.index + 1, table: t.id, partition: m.Partition, columns: e.columns[:0]}
+	r.digester.setKey(e, key)
+	t.keyNames = e.keyNames
+	return e
 }

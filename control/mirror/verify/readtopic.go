@@ -53,6 +53,7 @@ type topicReader struct {
 	topicLimit  *int  // see sizeLimit; nil until the broker has been asked
 
 	needsTombstones bool // see lingers
+	verbatim        bool // the visitor needs only the text of each row, and not its fields
 
 	current decodedMessage
 }
@@ -63,7 +64,8 @@ type decodedMessage struct {
 	record *sink.Record
 	parsed *message.Key
 	row    []message.Field
-	upsert bool // it has, or should have, a row of a compared table
+	text   []byte // see message.Value.RowText
+	upsert bool   // it has, or should have, a row of a compared table
 }
 
 // messageVisitor receives the messages of a read.
@@ -208,7 +210,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	if err := c.markOutdatedStub(ctx, e, r); err != nil {
 		return err
 	}
-	value, err := c.env.format.decodeValue(ctx, p.Topic, r)
+	value, err := c.decodeValue(ctx, p.Topic, r)
 	switch {
 	case err != nil:
 		return topicError(ctx, err)
@@ -248,6 +250,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		c.surfaceHiddenValues(c.tableOf(e), e, value)
 	}
 	m.record, m.parsed, m.row, m.upsert = r, key, value.Row, value.Kind == message.Upsert && e.table != otherTable
+	m.text = value.RowText
 	if err := visitor.addMessage(m); err != nil || e.table == otherTable || !c.updatesEndKeys || !key.Revert(value.Before) {
 		return err
 	}

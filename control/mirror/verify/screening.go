@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/event"
@@ -14,6 +15,9 @@ type screening struct {
 	rows     rowReader
 	briefs   *passes
 	suspects *suspects // nil if all keys are equal
+
+	mayBeVerbatim bool // the first message with a row decides; see verbatim.go
+	unprovenRows  int  // of keys that have one row, and all messages in its slot
 
 	current brief // scratch space
 	record  []byte
@@ -42,8 +46,7 @@ func (s *screening) addMessage(m *decodedMessage) error {
 		b.sequence = 0 // it only tells the messages before a TRUNCATE from those after it
 	}
 	if m.upsert && s.briefs.includes(&m.key) {
-		s.columns = s.digester.appendColumns(s.columns[:0], m.row)
-		s.summarize(b, s.columnsOf(&m.entry))
+		s.summarize(b, m)
 	}
 	if s.producers.copies.bestVerdict(&m.entry) == policy.Copied {
 		b.shape |= copied
@@ -52,7 +55,17 @@ func (s *screening) addMessage(m *decodedMessage) error {
 }
 
 // summarize sets the value and the shape of a message.
-func (s *screening) summarize(b *brief, set *columnSet) {
+func (s *screening) summarize(b *brief, m *decodedMessage) {
+	set := s.columnsOf(&m.entry)
+	if s.mayBeVerbatim {
+		s.mayBeVerbatim = false
+		s.verbatim = m.text != nil && slices.Equal(s.digester.updateIDs(nil, m.row), set.ids)
+	}
+	if s.verbatim {
+		b.value, b.shape = s.digester.sumText(m.text), unlisted
+		return
+	}
+	s.columns = s.digester.appendColumns(s.columns[:0], m.row)
 	var common int
 	switch b.value, common = set.sum(s.columns); {
 	case common == 0:
@@ -78,6 +91,7 @@ func (c *topicReader) columnsOf(m *entry) *columnSet {
 }
 
 func (s *screening) readTables(ctx context.Context) error {
+	s.mayBeVerbatim = false // later messages must be digested like the rows
 	for _, t := range s.topic.tables {
 		if err := s.rows.scan(ctx, t, "", func(rows *event.Event) error { return s.addRows(ctx, t, rows) }); err != nil {
 			return err
@@ -87,6 +101,9 @@ func (s *screening) readTables(ctx context.Context) error {
 }
 
 func (s *screening) addRows(ctx context.Context, t *table, rows *event.Event) error {
+	if s.verbatim {
+		return s.addVerbatimRows(ctx, t, rows)
+	}
 	b := &s.current
 	return s.rows.digest(ctx, t, rows, func(e *entry, _ int64) error {
 		var common int

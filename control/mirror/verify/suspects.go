@@ -89,6 +89,9 @@ func (g *suspectGroup) add(key uint64, proof *keyProof) {
 	if !proven {
 		g.verdict = unproven
 	}
+	if !proven && row != nil {
+		g.unprovenRows++
+	}
 	isGone := proven && len(g.rows) == rowsBefore
 	if row == nil && !isGone {
 		g.needsScan = true

@@ -31,6 +31,7 @@ func (d *Decoder) parseImages(row, before []byte) (err error) {
 	if v.Kind != Upsert {
 		return nil
 	}
+	v.RowText = row
 	if v.Row = append(v.Row, d.envelope.membersOf(row)...); len(v.Row) == 0 {
 		v.Row, err = appendFields(v.Row, row)
 	}
@@ -125,6 +126,10 @@ func (d *Decoder) parseSource(source []byte) (err error) {
 func (d *Decoder) parseFlat(data []byte) (err error) {
 	v := &d.value
 	v.Row, err = appendFields(v.Row, data)
+	if d.isBareRow() {
+		v.RowText = data
+		return err
+	}
 	for i := len(v.Row) - 1; i >= 0; i-- { // added fields come last, so nothing moves
 		f := &v.Row[i]
 		flag := f.isNamed(d.Deleted)

@@ -56,6 +56,7 @@ type Value struct {
 	Op            []byte  // as the codec names it; empty if the message does not
 	Schema, Table []byte  // empty if the message does not name them
 	Row           []Field // of an Upsert
+	RowText       []byte  // the JSON object that has exactly those fields; nil if there is none
 	Before        []Field // of an update: at least the changed columns, if the format has them
 }
 
@@ -171,10 +172,7 @@ func (d *Decoder) parseMaxwellKey(data []byte) (err error) {
 
 // Value decodes a message value.
 func (d *Decoder) Value(data []byte) (v *Value, err error) {
-	var types *Types
-	if d.Connect {
-		data, types = d.valueSchema.strip(data)
-	}
+	data, types := d.payload(data)
 	v = &d.value
 	*v = Value{Row: v.Row[:0], Before: v.Before[:0]}
 	switch {
@@ -196,24 +194,64 @@ func (d *Decoder) Value(data []byte) (v *Value, err error) {
 	return v, nil
 }
 
+// ValueText is like Value, but may leave Row empty if it sets RowText. It has then not checked that text.
+func (d *Decoder) ValueText(data []byte) (*Value, error) {
+	if !d.isBareRow() {
+		return d.Value(data)
+	}
+	payload, _ := d.payload(data)
+	if isNull(payload) {
+		return d.Value(data)
+	}
+	v := &d.value
+	*v = Value{Row: v.Row[:0], Before: v.Before[:0], RowText: payload}
+	return v, nil
+}
+
+// isBareRow reports whether a message has a row and nothing else.
+func (f *Format) isBareRow() bool { return f.Envelope == Flat && len(f.Added) == 0 && f.Deleted == "" }
+
 // rowOpenings has the text before the row of an insert. No JSON string can contain it.
 var rowOpenings = [Flat + 1][]byte{CanalJSON: []byte(`{"data":[`), Maxwell: []byte(`,"data":`), Debezium: []byte(`{"before":null,"after":`)}
 
-// Insert is like Value for an insert that the sink's codec has just encoded, but
-// may set only Row. It invalidates the last result of Value.
-func (d *Decoder) Insert(data []byte) (*Value, error) {
-	payload, types := data, (*Types)(nil)
+// payload returns a value without its schema.
+func (d *Decoder) payload(data []byte) ([]byte, *Types) {
 	if d.Connect {
-		payload, types = d.valueSchema.strip(data)
+		return d.valueSchema.strip(data)
 	}
+	return data, nil
+}
+
+// rowStart returns the offset of the row in the payload of an insert, if it is easy to find.
+func (d *Decoder) rowStart(payload []byte) (start int, found bool) {
 	opening := rowOpenings[d.Envelope]
+	if opening == nil {
+		return 0, false
+	}
+	i := bytes.Index(payload, opening)
 	// After another brace, the text could belong to a nested value.
-	if i := bytes.Index(payload, opening); opening != nil && (i == 0 || i > 0 && bytes.IndexByte(payload[1:i], '{') < 0) {
-		if row, end := compactObject(d.value.Row[:0], payload, i+len(opening), nil); end != notCompact {
+	mayBeNested := i > 0 && bytes.IndexByte(payload[1:i], '{') >= 0
+	return i + len(opening), i >= 0 && !mayBeNested
+}
+
+// Insert is like Value for an insert that the sink's codec has just encoded, but
+// may set only Row and RowText. It invalidates the last result of Value.
+func (d *Decoder) Insert(data []byte) (*Value, error) {
+	payload, types := d.payload(data)
+	if start, found := d.rowStart(payload); found {
+		if row, end := compactObject(d.value.Row[:0], payload, start, nil); end != notCompact {
 			types.Apply(row)
-			d.value = Value{Row: row, Before: d.value.Before[:0]}
+			d.value = Value{Row: row, RowText: payload[start:end], Before: d.value.Before[:0]}
 			return &d.value, nil
 		}
 	}
 	return d.Value(data)
+}
+
+// InsertText is to Insert what ValueText is to Value.
+func (d *Decoder) InsertText(data []byte) (*Value, error) {
+	if d.isBareRow() {
+		return d.ValueText(data)
+	}
+	return d.Insert(data)
 }
