@@ -3,6 +3,7 @@
 package connector
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,7 +26,10 @@ func TestSnapshotRepair(t *testing.T) {
 	defer reader.Close()
 	repair := snapshot.Repair{Table: snapshot.SavedName{Schema: db, Table: "t"}}
 	err := reader.Scan(t.Context(), tablename.Ref{Schema: db, Table: "t"}, "v < 4", 1, func(e *event.Event) error {
-		repair.Layout, repair.Keys, repair.Deletes = snapshot.Layout(e.Table), append(repair.Keys, e.Raw), append(repair.Deletes, e.Raw)
+		image := bytes.Clone(e.Raw)
+		repair.Layout = snapshot.Layout(e.Table)
+		repair.Keys = append(repair.Keys, image)
+		repair.Deletes = append(repair.Deletes, image)
 		return nil
 	})
 	if err != nil {

@@ -132,10 +132,11 @@ func (t *TableReader) DescribeAll(ctx context.Context, names []tablename.Ref) (m
 
 // Scan visits the rows in key order, in chunks of about 1 MiB and, unless it is 0,
 // at most maxRows. where is a trusted SQL condition, or "". Events share their
-// Table until it is altered. Scan fails if the key changes.
+// Table until it is altered. Their rows are valid only during the visit. Scan fails if the key changes.
 func (t *TableReader) Scan(ctx context.Context, name tablename.Ref, where string, maxRows int, visit func(*event.Event) error) error {
 	q := t.query(name)
 	q.Where = where
+	q.Spare = []byte{}
 	return t.scan(ctx, q, maxRows, visit)
 }
 
@@ -178,6 +179,7 @@ func (t *TableReader) Find(ctx context.Context, name tablename.Ref, index, where
 	return t.scan(ctx, q, 0, visit)
 }
 
+// scan reuses the memory of each chunk for the next one if q.Spare is not nil.
 func (t *TableReader) scan(ctx context.Context, q tableread.Query, maxRows int, visit func(*event.Event) error) error {
 	if maxRows <= 0 || maxRows > tableread.DefaultChunkRows {
 		maxRows = tableread.DefaultChunkRows
@@ -201,6 +203,9 @@ func (t *TableReader) scan(ctx context.Context, q tableread.Query, maxRows int, 
 			return err
 		}
 		q.Key, q.Range = chunk.Definition.Key, chunk.Rest
+		if q.Spare != nil && len(chunk.Raw) <= 2*tableread.DefaultChunkBytes { // a large row's memory must be freed
+			q.Spare = chunk.Raw
+		}
 	}
 }
 

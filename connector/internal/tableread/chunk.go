@@ -29,6 +29,9 @@ type Query struct {
 	Bytes   int           // expected size of their images
 	Timeout time.Duration // per statement; 0 means none
 
+	// Spare, if set, is memory that Chunk.Raw may take. Its earlier contents must no longer be in use.
+	Spare []byte
+
 	// OnLarge, if set, is called before memory is allocated for a large row.
 	OnLarge func(size int) error
 }

@@ -172,7 +172,8 @@ func (s *selection) seal() {
 		s.chunk.Raw, s.scratch = s.scratch, nil // too large to copy or to keep
 		return
 	}
-	s.chunk.Raw, s.scratch = slices.Clone(s.scratch), s.scratch[:0]
+	s.chunk.Raw = append(s.q.Spare[:0], s.scratch...)
+	s.scratch = s.scratch[:0]
 }
 
 // condition returns the query's condition as the last term of a WHERE clause.
