@@ -49,6 +49,7 @@ func (s *Sink) scan(ctx context.Context, c *sink.ScanCursor, writers *attributio
 		l.Isolation, l.Transient = wire.ReadCommitted, true
 		aborting := map[int64]bool{}
 		var m sink.Record
+		var unpacker wire.Unpacker
 		for b, err := range wire.ReadBatches(l, c.Offset, end) {
 			if err != nil {
 				return err
@@ -59,7 +60,7 @@ func (s *Sink) scan(ctx context.Context, c *sink.ScanCursor, writers *attributio
 				if err := writers.describe(ctx, b, &m); err != nil {
 					return err
 				}
-				if err := visitRecords(b, max(l.LogStart, c.Offset), &m, visit); err != nil {
+				if err := visitRecords(&unpacker, b, max(l.LogStart, c.Offset), &m, visit); err != nil {
 					return fmt.Errorf("batch at offset %d: %w", b.Base, err)
 				}
 			}
@@ -128,8 +129,8 @@ func (s *Sink) mayMissTombstones(ctx context.Context, c *sink.ScanCursor, read *
 
 // visitRecords skips the records before start, which were read or deleted although
 // their batch remains.
-func visitRecords(b *wire.BatchHeader, start int64, m *sink.Record, visit func(*sink.Record) error) error {
-	return wire.EachRecord(b.Raw, func(r wire.Record) (err error) {
+func visitRecords(u *wire.Unpacker, b *wire.BatchHeader, start int64, m *sink.Record, visit func(*sink.Record) error) error {
+	return u.EachRecord(b.Raw, func(r wire.Record) (err error) {
 		if m.Headers, err = r.AppendHeaders(m.Headers[:0]); err != nil || b.Base+r.OffsetDelta < start {
 			return err
 		}

@@ -72,7 +72,18 @@ type Record struct {
 
 // EachRecord visits the records of a batch. Compaction may have removed any of them.
 func EachRecord(raw []byte, visit func(Record) error) error {
-	body, n, err := unpack(raw)
+	return new(Unpacker).EachRecord(raw, visit)
+}
+
+// Unpacker decompresses one batch after another into the same memory.
+type Unpacker struct{ body bytes.Buffer }
+
+// maxKeptBody bounds the memory that an Unpacker keeps after a large batch.
+const maxKeptBody = 16 << 20
+
+// EachRecord is like the function, but the records are valid only until the next call.
+func (u *Unpacker) EachRecord(raw []byte, visit func(Record) error) error {
+	body, n, err := u.unpack(raw)
 	if err != nil {
 		return err
 	}
@@ -123,7 +134,7 @@ func LastRecord(raw []byte) (last Record, ok bool, err error) {
 func (b *BatchHeader) Attributes() uint16 { return binary.BigEndian.Uint16(b.Raw[BatchAttrAt:]) }
 
 // unpack returns the decompressed records of a batch and their count.
-func unpack(raw []byte) (body []byte, n int32, err error) {
+func (u *Unpacker) unpack(raw []byte) (body []byte, n int32, err error) {
 	be := binary.BigEndian
 	if len(raw) < BatchHeaderLen {
 		return nil, 0, errShortResponse
@@ -142,7 +153,12 @@ func unpack(raw []byte) (body []byte, n int32, err error) {
 		return nil, 0, fmt.Errorf("kafka: unknown compression type %d in a record batch", attr&7)
 	}
 	d := c.NewReader(bytes.NewReader(body))
-	body, err = io.ReadAll(io.LimitReader(d, maxUnpacked+1))
+	u.body.Reset()
+	_, err = u.body.ReadFrom(io.LimitReader(d, maxUnpacked+1))
+	body = u.body.Bytes()
+	if len(body) > maxKeptBody {
+		u.body = bytes.Buffer{}
+	}
 	err = cmp.Or(err, d.Close())
 	if err == nil && len(body) > maxUnpacked {
 		err = fmt.Errorf("kafka: a batch decompresses to more than %d MiB", maxUnpacked>>20)
