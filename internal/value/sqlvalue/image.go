@@ -17,7 +17,7 @@ func AppendToImage(dst []byte, c *event.Column, content []byte) (_ []byte, ok bo
 	if prefix == 0 {
 		return append(dst, content...), true
 	}
-	var head []byte
+	var head []byte // nil, or one byte
 	switch {
 	case c.Type == event.TypeJSON:
 		head = []byte{event.JSONAsText}
@@ -27,7 +27,11 @@ func AppendToImage(dst []byte, c *event.Column, content []byte) (_ []byte, ok bo
 		head = []byte{0} // stored without compression
 	}
 	n := uint64(len(head) + len(content))
-	return append(append(appendLittleEndian(dst, n, prefix), head...), content...), n>>(8*prefix) == 0
+	dst = appendLittleEndian(dst, n, prefix)
+	if head != nil {
+		dst = append(dst, head[0])
+	}
+	return append(dst, content...), n>>(8*prefix) == 0
 }
 
 // LengthPrefix returns the size of the length that precedes a value, or 0.

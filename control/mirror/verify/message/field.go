@@ -54,7 +54,10 @@ func (f *Field) IsPlaceholder() bool {
 //
 //go:noinline
 func isPlaceholder(value []byte) bool {
-	text := bytes.Trim(value, `"`)
+	text := value
+	if enclosed(text, '"', '"') {
+		text = text[1 : len(text)-1]
+	}
 	return string(text) == unavailable || string(text) == unavailableBase64 || string(text) == unavailableHex
 }
 
