@@ -1,9 +1,7 @@
 package message
 
 import (
-	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -22,12 +20,6 @@ func checkAgainstMembers(t *testing.T, r *objectReader, text []byte) {
 		return fields, err
 	}
 	got, err := r.read(nil, text)
-	if !json.Valid(bytes.TrimSpace(text)) { // the compact path only finds boundaries, so it may accept this
-		if _, err := general(text); err != ErrFormat {
-			t.Fatalf("%s: the general path returns %v", text, err)
-		}
-		return
-	}
 	if want, wantErr := general(text); err != wantErr || !reflect.DeepEqual(got, want) {
 		t.Fatalf("%s: got %v (%v), want %v (%v)", text, got, err, want, wantErr)
 	}

@@ -3,43 +3,63 @@ package message
 import (
 	"bytes"
 	"encoding/json"
-	"encoding/json/jsontext"
 	"errors"
 )
 
 // ErrFormat means that a message is not in the sink's format.
 var ErrFormat = errors.New("the message is not in the sink's format")
 
-// members calls visit with each member of a JSON object, or each element of an array and a nil
-// name. Each value is its exact part of text. Repeated names and invalid UTF-8 are allowed.
+// members calls visit with each member of a JSON object, or each element of an
+// array and a nil name. It finds boundaries only, which is several times faster
+// than encoding/json and keeps each value's exact text.
 func members(text []byte, visit func(name, value []byte)) error {
 	text = bytes.TrimSpace(text)
 	object := enclosed(text, '{', '}')
 	if !object && !enclosed(text, '[', ']') {
 		return ErrFormat
 	}
-	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	next := func() []byte {
-		value, _ := d.ReadValue() // an error leaves it empty, and recurs at the next call
-		end := int(d.InputOffset())
-		return text[end-len(value) : end]
-	}
-	_, _ = d.ReadToken() // the opening bracket
-	for d.PeekKind() != '}' && d.PeekKind() != ']' {
-		var name []byte
+	for rest := bytes.TrimSpace(text[1 : len(text)-1]); len(rest) > 0; {
+		var name, value []byte
 		if object {
-			name = next()
+			if name, rest = cutValue(rest, ':'); !enclosed(name, '"', '"') {
+				return ErrFormat
+			}
 		}
-		value := next()
-		if len(value) == 0 {
+		if value, rest = cutValue(rest, ','); len(value) == 0 {
 			return ErrFormat
 		}
 		visit(unquote(name), value)
 	}
-	if _, err := d.ReadToken(); err != nil || int(d.InputOffset()) < len(text) {
-		return ErrFormat
-	}
 	return nil
+}
+
+// cutValue splits text at the first separator outside strings and brackets. The
+// value is empty if those are unbalanced.
+func cutValue(text []byte, separator byte) (value, rest []byte) {
+	depth := 0
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			for i++; i < len(text) && text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+			if i >= len(text) {
+				return nil, nil
+			}
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			depth--
+		case c == separator && depth == 0:
+			return bytes.TrimSpace(text[:i]), text[i+1:]
+		}
+	}
+	if depth != 0 {
+		return nil, nil
+	}
+	return bytes.TrimSpace(text), nil
 }
 
 func enclosed(text []byte, first, last byte) bool {

@@ -103,12 +103,8 @@ func (s *connectSchema) strip(data []byte) ([]byte, *Types) {
 		if !bytes.HasPrefix(data, []byte(opening+`{"type":`)) {
 			return data, nil
 		}
-		end := nestedEnd(data, len(opening), nil, nil)
-		if end == notCompact {
-			return data, nil
-		}
-		schema := data[len(opening):end]
-		payload, ok := bytes.CutPrefix(data[end:], []byte(`,"payload":`))
+		schema, rest := cutValue(data[len(opening):], ',')
+		payload, ok := bytes.CutPrefix(rest, []byte(`"payload":`))
 		if !ok {
 			return data, nil
 		}
