@@ -107,9 +107,10 @@ func AppendPlain(dst, s []byte) (_ []byte, ok bool) {
 		le.PutUint32(out[n-4:], last)
 		ok = special(uint64(first)|uint64(last)<<32) == 0
 	case n > 0:
-		first, middle, last := s[0], s[n/2], s[n-1]
-		out[0], out[n/2], out[n-1] = first, middle, last
-		ok = isPlain(first) && isPlain(middle) && isPlain(last)
+		out[0] = s[0]
+		out[n/2] = s[n/2]
+		out[n-1] = s[n-1]
+		ok = isPlain(s[0]) && isPlain(s[n/2]) && isPlain(s[n-1])
 	default:
 		ok = true
 	}
