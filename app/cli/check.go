@@ -44,7 +44,15 @@ rights, print the commands for its administrator on standard error.
 
 You can run check while binlogmq is running, also an older release. It exits with
 2 if the file is not valid, with 1 for any other error, and with 0 if it finds
-only warnings.`,
+only warnings.
+
+check rehearses the next start in memory, and reports the stops that the saved
+state would cause. It writes only to a Pulsar test topic, and binds no address.
+It searches the backlog only for the renames that column rules follow.
+
+It inspects 100 topics, and lists 50 tables per sink, or all with --json. A step
+gives up after 30 seconds without progress, and reports "could not check": as a
+warning for a locked table, and as an error for a rule.`,
 		Example: `  binlogmq check --config config.yaml
   binlogmq check --json | jq '.findings[] | select(.severity != "info")'`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

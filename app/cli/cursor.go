@@ -37,6 +37,9 @@ moving back repeats them. The command shows the effect and asks before it saves.
 With --sink, it moves only that sink, and also works while binlogmq runs. Moving
 it back is the same as "sink rewind".
 
+With --sink, it also replaces a lost or corrupt cursor. Here, --reconcile always
+needs GTIDs.
+
 ` + positionHelp,
 		Example: `  binlogmq cursor set --at -1h
   binlogmq cursor set --destination shop --at latest --yes

@@ -18,7 +18,13 @@ func (a *app) cursorExportCommand() *cobra.Command {
 		Short: "Print cursors and sink state as JSON",
 		Long: `Print cursors, sink state and pending snapshot chunks for "cursor import".
 To move to another state store, stop binlogmq before the export.
-A file that the output is redirected to gets mode 0600.`,
+A file that the output is redirected to gets mode 0600.
+
+An export also has the pauses, the drift records and a hash of the settings. It
+has the schema history only if that records skipped tables, or the renames and
+copies that column rules follow. Otherwise binlogmq looks the tables up again.
+Without binlog_row_metadata=FULL, that fails if irreversible DDL follows a saved
+position, so let all sinks catch up before you export.`,
 		Example: "  binlogmq cursor export > cursors.json",
 	}
 	a.onState(cmd, func(ctx context.Context, o *operator.Operator) error {

@@ -44,7 +44,14 @@ The file reads the password from MYSQL_PWD. A password that you type or put in
 the URL is stored in the file instead, which only you can read.
 
 The file enables the dashboard, the API and metrics on a free loopback
-port. Their token is in a private file next to it. An existing token is kept.`,
+port. Their token is in a private file next to it. An existing token is kept.
+
+The file has absolute paths, and a port from 20000 to 29999. The token for
+NAME.yaml goes in NAME.admin-token. --force keeps a listener on 127.0.0.1, and
+refuses a token file that others can read.
+
+Without a database in the URL or in --tables, the account needs SELECT ON *.*.
+On Pulsar, --mirror needs --pulsar-admin.`,
 		Example: `  binlogmq init
   binlogmq init mysql://user@db:3306/shop --kafka kafka:9092 --snapshot
   binlogmq init mysql://user@db/shop --kafka kafka:9092 --for clickhouse

@@ -36,7 +36,10 @@ snapshot would publish them under the sinks' formats and rules. Avro is shown
 as JSON. With --headers, the values of seq and snapshot are only examples.
 
 preview publishes and saves nothing, and needs no broker. You can run it while
-binlogmq is running.`,
+binlogmq is running.
+
+It looks for a filter's matches among 1,000 rows, and cannot give the partitions
+of Avro keys. It applies oversize only if max_message_bytes is set.`,
 		Example: `  binlogmq preview --tables shop.users
   binlogmq preview --sink kafka --limit 1 --json | jq .value`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -40,7 +40,11 @@ The command works on the running process, or on the saved state if none runs.
 It waits up to 20 seconds for the stopped change to pass, and says so if the
 outcome is not known yet.
 The exit code is 1 if a stop remains, the choice could not change a listed
-record, or a pipeline's owner does not answer.`,
+record, or a pipeline's owner does not answer.
+
+It also lists errors that the process keeps retrying. --json has them in
+"blocked", and a choice whose outcome is not known yet in "unconfirmed". Neither
+changes the exit code.`,
 		Example: `  binlogmq recover
   binlogmq recover --choice skip --yes
   binlogmq recover --sink orders --choice snapshot`,

@@ -26,7 +26,10 @@ pipelines that changed. A bad file changes nothing.
 
 With admin.advertise, all nodes check their files, and then all apply them.
 Without it, reload each node of a cluster. The exit code is 1 if a running node
-still has other settings afterwards, unless you pass --local.`,
+still has other settings afterwards, unless you pass --local.
+
+A terminal omits the warnings that an earlier reload has reported. Piped output
+marks them with "(repeated)".`,
 		Example: "  binlogmq reload --dry-run\n  binlogmq reload",
 	}
 	var request admin.ReloadRequest

@@ -22,7 +22,15 @@ a pipeline, or of one sink. Stop binlogmq first, and edit the configuration
 afterwards. Data topics and the markers of other pipelines stay.
 
 The command shows the unpublished changes and the held messages that Pulsar
-will delete, and asks. If it is interrupted, run it again.`,
+will delete, and asks. If it is interrupted, run it again.
+
+retire needs the brokers, but not the source. It searches only the configured
+brokers. Kafka's cursor topic, output files and registered schemas stay. If the
+state is lost, it prints the commands that take the marker over.
+
+On Pulsar, binlogmq-hold stays where another sink published last, or shares the
+marker and the topic template. With admin_url, the marker topic is deleted,
+unless a later sink of that name needs its last sequence.`,
 		Example: "  binlogmq retire\n  binlogmq retire --destination shop --sink orders",
 	}
 	sink := cmd.Flags().String("sink", "", "only the sink with this `name`")

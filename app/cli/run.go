@@ -27,10 +27,27 @@ func (a *app) runCommand() *cobra.Command {
 
 SIGTERM, SIGINT and SIGHUP start a graceful shutdown, which waits up to
 stop_timeout for messages in flight. A second signal ends the wait.
+If messages are still unconfirmed then, run logs "unclean shutdown" and still
+exits with 0. The next start resends them. Under nohup, SIGHUP is ignored.
 To apply an edited file without stopping, use "binlogmq reload".
 
 With --once, publish everything that is committed, finish snapshots and repairs,
-and exit. The exit code is 0 only if all of that is confirmed and saved.`,
+and exit. The exit code is 0 only if all of that is confirmed and saved.
+
+--once also finishes rewinds, and a daily comparison that is due. It does not
+wait for auto_repair.delay or for Canal clients. Whatever on_failure says, it
+exits with 1 if:
+
+  - a pipeline, sink or snapshot stops, or a sink is paused (the others finish)
+  - a repair needs approval, or cannot remove recorded drift
+  - a held-back table has rows
+  - the source is a filtered or stopped replica (the sinks get what it has)
+  - a login, a permission or a topic is refused for 15 seconds
+  - another process owns the pipeline
+  - nothing progresses for five minutes, or a signal interrupts the run
+
+Its last log line counts published_rows, repaired_rows and deleted_keys.
+Schedule such runs well within the binlog's retention.`,
 		Example: `  binlogmq run --config /etc/binlogmq/config.yaml
   binlogmq run --once
   binlogmq run --log-level debug`,

@@ -48,6 +48,8 @@ The URL is mysql://user@host:port/database. Without a database, all are included
 The password comes from the URL, --ask-password or MYSQL_PWD. Add
 ?ssl-mode=VERIFY_IDENTITY for verified TLS, or ?socket=/path for a Unix socket.
 
+A change of a row's key is printed as one update.
+
 ` + positionHelp,
 		Example: `  MYSQL_PWD=secret binlogmq tail mysql://user@localhost:3306/shop
   binlogmq tail mysql://user@db/shop --tables orders --from -10m | jq .data

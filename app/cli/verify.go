@@ -44,7 +44,11 @@ sink would publish, before it has ever run. It writes nothing, and exits with 1
 if consumers would see a difference or a table with rows is not verified.
 
 Exit codes: 0 no difference, 1 a difference or a failure, 2 invalid arguments or
-a table that cannot be compared.`,
+a table that cannot be compared.
+
+verify prints keys, but no other values. --json prints
+{"ok":true,"tables":[...]}, where each table has its counts and "findings", or
+an "error".`,
 		Example: `  binlogmq verify
   binlogmq verify --tables shop.orders --rate 20000
   binlogmq verify --tables shop.orders --key 42

@@ -59,41 +59,41 @@ func TestCommandsAndFlags(t *testing.T) {
 }
 
 var (
-	commandHeading = regexp.MustCompile(`^## ([a-z -]+)$`)
-	flagRow        = regexp.MustCompile("^\\| `(--[a-z-]+)( [^`]+)?`(?:, `(-[a-z])`)?")
-	sharedFlag     = regexp.MustCompile("`(--[a-z-]+)( [^`]+)?`()")
-	sampleValues   = map[string]string{" DURATION": " 1s", " FILTER": " a.b=id>1", " OPTION=VALUE": " a=b", " LEVEL": " debug", "": ""}
+	commandRow   = regexp.MustCompile(`(?m)^  ([a-z-]+) +[A-Z][a-z]`)
+	flagRow      = regexp.MustCompile(`(?m)^  (?:(-[a-z]), |    )(--[a-z-]+)( \S+)?  `)
+	sampleValues = map[string]string{" DURATION": " 1s", " FILTER": " a.b=id>1", " OPTION=VALUE": " a=b", " LEVEL": " debug", "": ""}
 )
 
-// documentedCommands returns a line for each command in a release's reference, with all its flags.
-func documentedCommands(t *testing.T, r release) (lines []string) {
-	for _, text := range readLines(t, filepath.Join(r.dir, "docs/reference/commands.md")) {
-		if heading := commandHeading.FindStringSubmatch(text); heading != nil {
-			lines = append(lines, heading[1])
-		}
-		rows := flagRow.FindAllStringSubmatch(text, 1)
-		if strings.HasPrefix(text, "[Shared flags]") {
-			rows = sharedFlag.FindAllStringSubmatch(text, -1)
-		}
-		if len(lines) == 0 { // the table of the shared flags precedes the commands
-			continue
-		}
-		for _, row := range rows {
-			long, placeholder, short := row[1], row[2], row[3]
-			value, ok := sampleValues[placeholder]
-			if !ok {
-				value = " 1"
-			}
-			lines[len(lines)-1] += " " + long + value
-			if short != "" {
-				lines[len(lines)-1] += " " + short + value
-			}
-		}
-	}
+// documentedCommands returns a line for each command in a release's help, with all its flags.
+func documentedCommands(t *testing.T, r release) []string {
+	lines := helpLines(t, r)
 	if strings.Count(strings.Join(lines, ""), " --") < 100 {
 		t.Fatalf("the release's list is implausibly short: %q", lines)
 	}
-	return append(lines, "run -c f --config f")
+	return lines
+}
+
+// helpLines returns the lines of one command and of its subcommands.
+func helpLines(t *testing.T, r release, command ...string) []string {
+	help := output(t, r.dir, r.binary, slices.Concat(command, []string{"--help"})...)
+	_, usage, _ := strings.Cut(help, "Usage:")
+	line := strings.Join(command, " ")
+	for _, row := range flagRow.FindAllStringSubmatch(usage, -1) {
+		short, long, placeholder := row[1], row[2], row[3]
+		value, ok := sampleValues[strings.ToUpper(placeholder)]
+		if !ok {
+			value = " 1"
+		}
+		line += " " + long + value
+		if short != "" {
+			line += " " + short + value
+		}
+	}
+	lines := []string{line}
+	for _, row := range commandRow.FindAllStringSubmatch(usage, -1) {
+		lines = append(lines, helpLines(t, r, slices.Concat(command, row[1:])...)...)
+	}
+	return lines
 }
 
 func TestRoutesAndMetrics(t *testing.T) {

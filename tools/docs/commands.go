@@ -1,8 +1,6 @@
 package main
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -13,161 +11,65 @@ import (
 	"github.com/binlogmq/binlogmq/app/cli"
 )
 
-type command struct {
-	Name     string // without "binlogmq"
-	Summary  string
-	Help     string
-	Usage    string // empty for a group of commands
-	Examples string
-	Flags    []commandFlag
-	Shared   []string // the names of its flags that the page describes once for all commands
-	Notes    string   // details that are too long for the help
+// sharedFlagUses is the number of commands that must have a flag for the page to list it.
+const sharedFlagUses = 5
+
+type commandGroup struct {
+	Name     string
+	Commands []string
 }
 
-// IsSubcommand reports whether c belongs to a group, such as cursor.
-func (c command) IsSubcommand() bool { return strings.Contains(c.Name, " ") }
-
 type commandFlag struct {
-	Names   []string
-	Help    string
-	Default string
+	Names []string
+	Help  string
 }
 
 func commandsPage() (string, error) {
-	commands := subcommands(cli.Commands())
-	if err := addNotes(commands); err != nil {
-		return "", err
-	}
-	page := commandsPageData{Commands: commands}
-	page.shareParagraphs()
-	page.shareFlags()
-	return renderPage("commands", page)
-}
-
-// commandsPageData holds the commands, and the parts of their help that the page shows only once.
-type commandsPageData struct {
-	Commands   []command
-	Paragraphs []string
-	Flags      []commandFlag
-}
-
-// A paragraph or a flag is shared if this many commands have it.
-const (
-	sharedParagraphUses = 3
-	sharedFlagUses      = 5
-)
-
-func (p *commandsPageData) shareParagraphs() {
-	uses := map[string]int{}
-	for _, c := range p.Commands {
-		for paragraph := range strings.SplitSeq(c.Help, "\n\n") {
-			uses[paragraph]++
-			if uses[paragraph] == sharedParagraphUses {
-				p.Paragraphs = append(p.Paragraphs, paragraph)
+	root := cli.Commands()
+	commands := runnable(root)
+	var groups []commandGroup
+	for _, group := range root.Groups() {
+		var names []string
+		for _, cmd := range commands {
+			if cmd.GroupID == group.ID || cmd.Parent().GroupID == group.ID {
+				names = append(names, strings.TrimPrefix(cmd.CommandPath(), "binlogmq "))
 			}
 		}
+		groups = append(groups, commandGroup{group.ID, names})
 	}
-	for i, c := range p.Commands {
-		own := slices.DeleteFunc(strings.Split(c.Help, "\n\n"), func(paragraph string) bool {
-			return slices.Contains(p.Paragraphs, paragraph)
-		})
-		p.Commands[i].Help = strings.Join(own, "\n\n")
-	}
+	return renderPage("commands", map[string]any{"Groups": groups, "Flags": sharedFlags(commands)})
 }
 
-func (p *commandsPageData) shareFlags() {
-	uses := map[string]int{} // by help text, because a name can have another meaning in one command
-	for _, c := range p.Commands {
-		for _, flag := range c.Flags {
-			uses[flag.Help]++
-		}
-	}
-	shared := map[string]commandFlag{}
-	for i := range p.Commands {
-		c := &p.Commands[i]
-		var own []commandFlag
-		for _, flag := range c.Flags {
-			if uses[flag.Help] < sharedFlagUses {
-				own = append(own, flag)
-				continue
-			}
-			name := flag.Names[0]
-			c.Shared = append(c.Shared, name)
-			if _, seen := shared[name]; !seen {
-				shared[name] = flag
-			}
-		}
-		c.Flags = own
-	}
-	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		p.Flags = append(p.Flags, shared[name])
-	}
-}
-
-// subcommands returns the visible commands below parent, depth first.
-func subcommands(parent *cobra.Command) (all []command) {
+// runnable returns the visible commands below parent. A group, such as cursor, is replaced by its members.
+func runnable(parent *cobra.Command) (all []*cobra.Command) {
 	for _, cmd := range parent.Commands() {
-		if !cmd.IsAvailableCommand() {
-			continue
-		}
-		c := command{
-			Name:    strings.TrimPrefix(cmd.CommandPath(), "binlogmq "),
-			Summary: cmd.Short,
-			Help:    cmp.Or(cmd.Long, sentence(cmd.Short)),
-		}
-		if !cmd.HasSubCommands() {
-			c.Usage = cmd.UseLine()
-			c.Examples = strings.TrimSpace(strings.ReplaceAll(cmd.Example, "\n  ", "\n"))
-			c.Flags = flagsOf(cmd)
-		}
-		all = append(all, c)
-		if c.Name != "completion" { // its subcommands have only cobra's installation advice
-			all = append(all, subcommands(cmd)...)
+		if cmd.HasSubCommands() && cmd.Name() != "completion" {
+			all = append(all, runnable(cmd)...)
+		} else if cmd.IsAvailableCommand() {
+			all = append(all, cmd)
 		}
 	}
 	return all
 }
 
-// flagsOf leaves out the flags that every command has.
-func flagsOf(cmd *cobra.Command) (flags []commandFlag) {
-	add := func(f *pflag.Flag) {
-		if f.Hidden || cmd.Root().PersistentFlags().Lookup(f.Name) == f {
-			return
-		}
-		value, help := pflag.UnquoteUsage(f)
-		flag := commandFlag{Names: []string{strings.TrimSpace("--" + f.Name + " " + strings.ToUpper(value))}, Help: help}
-		if f.Shorthand != "" {
-			flag.Names = append(flag.Names, "-"+f.Shorthand)
-		}
-		if !slices.Contains([]string{"false", "0", "0s", "[]"}, f.DefValue) {
-			flag.Default = f.DefValue
-		}
-		flags = append(flags, flag)
+func sharedFlags(commands []*cobra.Command) (flags []commandFlag) {
+	uses := map[string]int{} // by help text, because a name can have another meaning in one command
+	shared := map[string]*pflag.Flag{}
+	for _, cmd := range commands {
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			uses[f.Usage]++
+			if uses[f.Usage] == sharedFlagUses {
+				shared[f.Name] = f
+			}
+		})
 	}
-	cmd.LocalFlags().VisitAll(add)
-	cmd.InheritedFlags().VisitAll(add)
+	for _, name := range slices.Sorted(maps.Keys(shared)) {
+		value, help := pflag.UnquoteUsage(shared[name])
+		names := []string{strings.TrimSpace("--" + name + " " + strings.ToUpper(value))}
+		if short := shared[name].Shorthand; short != "" {
+			names = append(names, "-"+short)
+		}
+		flags = append(flags, commandFlag{names, help})
+	}
 	return flags
-}
-
-// addNotes gives each command the template that the page defines under its name.
-func addNotes(commands []command) error {
-	page, err := parsePage("commands")
-	if err != nil {
-		return err
-	}
-	for _, notes := range page.Templates() {
-		if notes.Name() == page.Name() || notes.Name() == "flags" {
-			continue
-		}
-		i := slices.IndexFunc(commands, func(c command) bool { return c.Name == notes.Name() })
-		if i < 0 {
-			return fmt.Errorf("%s has notes on the command %q, which does not exist", page.Name(), notes.Name())
-		}
-		var text strings.Builder
-		if err := notes.Execute(&text, nil); err != nil {
-			return err
-		}
-		commands[i].Notes = text.String()
-	}
-	return nil
 }
