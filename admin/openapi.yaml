@@ -5,8 +5,8 @@ info:
   description: |
     `admin.listen` serves the dashboard, probes, metrics, status and live control of one binlogmq process.
     With `admin.advertise`, `/api/` [covers the cluster](../guide/deployment.md#any-node-answers), unless the query has `local=true`.
-    Without it, send a destination's requests to its owner. Send bodies as `application/json`.
-    For the status, the events and the stops, `brief=true` omits row keys, and shortens the lists that grow with the tables.
+    Without it, send a pipeline's requests to its owner. Send bodies as `application/json`.
+    For the status, the events and the stops, `brief=true` omits row keys and shortens long lists.
 
     ```sh
     curl -H "Authorization: Bearer $TOKEN" https://cdc-1:8088/api/status
@@ -44,23 +44,15 @@ info:
     ## Dashboard
 
     Open `/` in a browser, and sign in with the token. The page shows each pipeline with its rate, lag, tables, snapshots and recent events.
-    It can pause, resume, snapshot, reload and recover. It says "Streaming" only while a destination's source, sinks and snapshots all work,
-    and "Healthy" only while every destination streams.
-
-    Each incident appears at the top, with the [choices](../guide/failures.md#recovery-choices) of `binlogmq recover`. The page asks before it applies one,
-    and applies nothing if the stop has changed meanwhile. A reload applies the changes that its dialog shows, even if the file is edited again before you confirm.
+    It can pause, resume, snapshot, reload and recover. It asks before it applies a choice, and applies nothing if the stop has changed meanwhile.
+    A reload applies the changes that its dialog shows, even if the file is edited again before you confirm.
 
     The page loads nothing from other hosts, and shows no row data. It keeps the token until the tab closes. Its URLs are relative,
     so a proxy can serve it under a path.
 
     ## Profiles
 
-    With `admin.pprof: true`, `/debug/pprof/` lists Go's profiles; `profile` (CPU) and `trace` take `seconds`.
-
-    ```sh
-    curl -H "Authorization: Bearer $TOKEN" -o cpu.pprof 'https://cdc-1:8088/debug/pprof/profile?seconds=10'
-    go tool pprof cpu.pprof
-    ```
+    With `admin.pprof: true`, `/debug/pprof/` serves Go's profiles, such as `/debug/pprof/profile?seconds=10`.
 servers:
   - url: /
 security:
@@ -96,10 +88,10 @@ paths:
       security: []
       responses:
         "200":
-          description: Every destination is connected, paused, on standby or waiting for its first client. One with sinks or Canal clients also needs a saved start position. Brokers do not count.
+          description: Every pipeline is connected, paused, on standby or waiting for its first client. One with sinks or Canal clients also needs a saved start position. Brokers do not count.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
         "503":
-          description: A destination is not ready.
+          description: A pipeline is not ready.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
   /rolloutz:
     get:
@@ -122,10 +114,10 @@ paths:
       security: []
       responses:
         "200":
-          description: Everything works.
+          description: No pipeline, sink or snapshot has an error, and no needed binlog is purged.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
         "503":
-          description: A destination, sink or snapshot has an error, or a needed binlog is purged.
+          description: A pipeline, sink or snapshot has an error, or a needed binlog is purged.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
   /metrics:
     get:
@@ -349,7 +341,7 @@ components:
         - 401: missing or wrong token
         - 403: read-only, or the listener has no token
         - 404: no such pipeline, sink or snapshot
-        - 409: another node owns the destination, or its state does not allow the change
+        - 409: another node owns the pipeline, or its state does not allow the change
         - 413: body above 1 MiB
         - 429: 16 snapshots are already queued
         - 503: the source or state store is unreachable
@@ -567,7 +559,6 @@ components:
         dropped: {type: boolean, description: "a held-back table was dropped with rows; the recovery choice acknowledge clears the record"}
     SinkDrift:
       type: object
-      x-extends: Drift
       properties:
         destination: {type: string}
         sink: {type: string}
@@ -607,7 +598,6 @@ components:
         counted: {type: string, format: date-time, description: "when that number last changed; send it as up_to"}
     SinkTableState:
       type: object
-      x-extends: TableState
       properties:
         destination: {type: string}
         sink: {type: string}
@@ -629,7 +619,6 @@ components:
         counted: {type: string, format: date-time, description: "when that number last changed; send it as up_to"}
     Table:
       type: object
-      x-extends: TableState
       properties:
         destination: {type: string}
         sink: {type: string}

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,9 +18,8 @@ import (
 
 type metric struct {
 	Name   string
-	Type   string
 	Help   string
-	Labels []string // besides those that its whole section has
+	Labels []string // besides destination, sink and kind
 }
 
 func metricsPage() (string, error) {
@@ -26,18 +27,36 @@ func metricsPage() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	shipped, err := shippedMetrics()
+	if err != nil {
+		return "", err
+	}
 	sections := map[string][]metric{}
 	for _, m := range metrics {
-		section := "process"
-		if slices.Contains(m.Labels, "sink") {
-			section = "sink"
-		} else if slices.Contains(m.Labels, "destination") {
-			section = "destination"
+		section := "other"
+		if shipped.MatchString(m.Name) || shipped.MatchString(m.Name+"_bucket") {
+			section = "shipped"
 		}
 		m.Labels = slices.DeleteFunc(m.Labels, func(l string) bool { return l == "destination" || l == "sink" || l == "kind" })
 		sections[section] = append(sections[section], m)
 	}
 	return renderPage("metrics", sections)
+}
+
+// metricInQuery matches a metric's name in PromQL, also one with alternatives, such as binlogmq_(a|b)_total.
+var metricInQuery = regexp.MustCompile(`binlogmq_\w*(\([\w|]+\)\w+)?`)
+
+// shippedMetrics returns a pattern for the names that the shipped alerts and graphs use.
+func shippedMetrics() (*regexp.Regexp, error) {
+	var names []string
+	for _, file := range []string{"alerts.yaml", "grafana.json"} {
+		text, err := os.ReadFile("deploy/monitoring/" + file)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, metricInQuery.FindAllString(string(text), -1)...)
+	}
+	return regexp.Compile("^(" + strings.Join(names, "|") + ")$")
 }
 
 // scrape returns the metrics as Prometheus sees them, sorted by name.
@@ -64,7 +83,7 @@ func scrape() ([]metric, error) {
 	}
 	var metrics []metric
 	for _, family := range families {
-		m := metric{Name: family.GetName(), Type: strings.ToLower(family.GetType().String()), Help: family.GetHelp()}
+		m := metric{Name: family.GetName(), Help: family.GetHelp()}
 		for _, label := range family.Metric[0].Label {
 			m.Labels = append(m.Labels, label.GetName())
 		}
