@@ -7,7 +7,7 @@ var (
 		"Send the header `Authorization: Bearer TOKEN`, or set `BINLOGMQ_ADMIN_TOKEN` for a command. Without that variable, commands take the token from the configuration.")
 	AdminTokenRequired = define("ADMIN_TOKEN_REQUIRED", OnlyDelays,
 		"The admin listener has no token, so it serves only probes and metrics.",
-		"Set `admin.token_file` or `admin.token`, then restart. With file state, commands such as `reload` can use the [socket](api.md#the-socket).")
+		"Set `admin.token_file`, and restart.")
 	AdminReadOnly = defineStandard("ADMIN_READ_ONLY", OnlyDelays,
 		"The admin server is read-only.",
 		"Remove `admin.read_only`, and restart.")
@@ -16,18 +16,17 @@ var (
 		"Restart binlogmq, or revert that change. The message names the keys.")
 	ControlCheckFailed = define("CONTROL_CHECK_FAILED", OnlyDelays,
 		"A source or broker rejected the settings of a reload, or is unreachable. Nothing was changed.",
-		"Fix the listed problems. If they are temporary, use `binlogmq reload --force`.")
+		"If the problem is temporary, use `binlogmq reload --force`.")
 	ControlRewindActive = define("CONTROL_REWIND_ACTIVE", OnlyDelays,
 		"The change is not possible while a sink is rewinding.",
-		"Let the rewind finish with the previous settings, or end it with `binlogmq sink rewind --cancel`.")
+		"Wait, or run `binlogmq sink rewind --cancel`.")
 	ControlRewindInvalid = define("CONTROL_REWIND_INVALID", OnlyDelays,
-		"The position of a rewind is not before the sink's saved position, or there is nothing to rewind or cancel.",
-		"Choose a position before the one in `binlogmq cursor show`.")
+		"A rewind must start before the sink's saved position, or there is nothing to rewind or cancel.", "")
 	ControlChoiceInvalid = define("CONTROL_CHOICE_INVALID", OnlyDelays,
-		"The choice is unknown or does not apply to what has stopped, or the failure has changed since it was listed.",
-		"List the current choices with `binlogmq recover`.")
+		"The choice does not apply, or the stop has changed.",
+		"Run `binlogmq recover` again.")
 	ControlOtherState = defineStandard("CONTROL_OTHER_STATE", OnlyDelays,
-		"The process at `admin.listen` uses other saved state than the command's configuration names, so it belongs to another deployment.",
+		"The process at `admin.listen` belongs to another deployment.",
 		"Pass that process's configuration with `-c`, or give this one another `admin.listen`.")
 	ControlConfigOutdated = defineStandard("CONTROL_CONFIG_OUTDATED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"This node's file is [outdated](../guide/deployment.md#outdated-nodes). Taking over would undo a change, such as a new mask.",

@@ -28,7 +28,7 @@ type Entry struct {
 	Code    Code
 	Class   Class
 	Problem string
-	Fix     string
+	Fix     string // empty if the advice that the reference gives for the whole class is enough
 }
 
 var entries = map[Code]Entry{}

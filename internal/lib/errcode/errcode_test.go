@@ -26,7 +26,7 @@ func TestWrapMovesTheSpecificCodeToTheFront(t *testing.T) {
 func TestDefinitionsAreComplete(t *testing.T) {
 	form := regexp.MustCompile(`^[A-Z]+(_[A-Z0-9]+)+$`)
 	for _, e := range All() {
-		if !form.MatchString(string(e.Code)) || e.Problem == "" || e.Fix == "" {
+		if !form.MatchString(string(e.Code)) || e.Problem == "" {
 			t.Errorf("incomplete definition: %+v", e)
 		}
 		if outlook := e.Class & (NeedsEdit | NeverReadable | RarelyReadable); bits.OnesCount16(uint16(outlook)) > 1 {

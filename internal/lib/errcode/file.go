@@ -3,8 +3,8 @@ package errcode
 // Codes of the file sink.
 var (
 	FileOpenFailed = define("FILE_OPEN_FAILED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"The output file cannot be opened, at startup or after it was rotated.",
-		"Check `file.path`. Its directory must exist and be writable.")
+		"The output file cannot be opened.",
+		"Its directory must exist and be writable.")
 	FileInUse = defineStandard("FILE_IN_USE", KindExternal|OnlyDelays|ConcernsNode,
 		"Another sink or process has locked the output file.",
 		"Give each sink its own file.")

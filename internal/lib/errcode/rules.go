@@ -3,33 +3,31 @@ package errcode
 // Errors of a sink's column rules, routes, partitioning and filters.
 var (
 	SinkRuleInvalid = define("SINK_RULE_INVALID", NeedsEdit|OnlyDelays,
-		"A column rule, route, partitioning rule or filter is invalid, or does not fit a table.",
-		"Correct the rule at the line in the message, and run `binlogmq reload`.")
+		"A rule is invalid, or does not fit a table.", "")
 	SinkRuleUnmatched = define("SINK_RULE_UNMATCHED", KindExternal|NeedsEdit|OnlyDelays|Temporary,
-		"A new rule or exclusion [matches no table](../guide/rules.md#rules-that-match-no-table), and may have been meant for a published one.",
-		"Correct the name, or add the line from the message, and run `binlogmq reload`. Or wait until the rule's table exists.")
+		"A new rule or exclusion [matches no table](../guide/rules.md#rules-that-match-no-table), and may have been meant for a published one.", "")
 	SinkRuleEscaped = define("SINK_RULE_ESCAPED", NeedsEdit|OnlyDelays,
-		"The sink has published a [copy of an excluded or filtered table](../guide/rules.md#renames-and-copies), and would hold it back or filter it.",
-		"Add one of the two lines in the message, and run `binlogmq reload`. Earlier messages stay in the topic.")
+		"Consumers already receive a [copy of an excluded or filtered table](../guide/rules.md#renames-and-copies).",
+		"Choose whether that continues. Earlier messages stay in the topic.")
 	SinkTableHeldBack = define("SINK_TABLE_HELD_BACK", NeedsEdit|OnlyDelays,
 		"A [held-back table](../guide/rules.md#held-back-tables) has rows, so `run --once` and `verify` fail. Nothing has stopped.",
-		"Add one of the lines in the message, and run `binlogmq reload`. If the table was dropped, acknowledge its record.")
+		"If the table was dropped, acknowledge its record.")
 	SinkGeneratedColumn = define("SINK_GENERATED_COLUMN", NeedsEdit|OnlyDelays,
-		"The sink has published a [generated column](../guide/rules.md#generated-columns) that is computed from a hidden column, and would remove it. It does not start until a rule names that column.",
-		"Add one of the entries in the message to `columns`, and run `binlogmq reload`.")
+		"Consumers already receive this [generated column](../guide/rules.md#generated-columns), which reveals a hidden one.",
+		"Choose `keep` or `exclude`.")
 	SinkColumnUndecided = define("SINK_COLUMN_UNDECIDED", NeedsEdit|OnlyDelays,
-		"An [added sink](../guide/rules.md#added-sinks) would publish a column that all other sinks with that table hide. It does not start until a rule names that column.",
-		"Add one of the entries in the message to the new sink's `columns`, or a mask of your own, and run `binlogmq reload`.")
+		"An [added sink](../guide/rules.md#added-sinks) would publish a column that the other sinks hide.",
+		"Name it in a rule.")
 	SinkTimeZoneRequired = define("SINK_TIME_ZONE_REQUIRED", NeedsEdit|OnlyDelays,
-		"A new sink would publish TIMESTAMP values in UTC without a zone, although [the server is outside UTC](formats.md#servers-outside-utc).",
-		"Set the sink's `time_zone` to the server's zone or to `UTC`, and run `binlogmq reload`.")
+		"[The server is outside UTC](formats.md#servers-outside-utc), and a new sink's TIMESTAMP values would have no zone.",
+		"Set its `time_zone`.")
 	SinkFilterFailed = define("SINK_FILTER_FAILED", NeedsEdit|OnlyDelays,
 		"A filter's `where` fails on a row, for example with a division by zero.",
-		"Guard the operation with `&&` and reload. Or drop the transaction with `binlogmq recover --choice skip`.")
+		"Guard the operation with `&&`.")
 	SinkComputeFailed = define("SINK_COMPUTE_FAILED", NeedsEdit|OnlyDelays,
-		"An expression of [`compute`](../guide/rules.md#rename-or-compute-a-column) fails on a row, for example with a division by zero.",
-		"Guard the operation with `? :` and reload. Or drop the transaction with `binlogmq recover --choice skip`.")
+		"An expression of [`compute`](../guide/rules.md#rename-or-compute-a-column) fails on a row.",
+		"Guard the operation with `? :`.")
 	SinkReplayConflict = define("SINK_REPLAY_CONFLICT", KindEpoch,
-		"The rules changed after a crash, and the replay cannot both obey them and reproduce the earlier messages.",
-		"Correct the cause in the message, or run the previous configuration until a graceful shutdown if its rules are acceptable. Otherwise [reset the sink](../guide/failures.md#reset-a-sink) with `binlogmq recover`.")
+		"You edited rules after a crash. Resending the unconfirmed messages would break the new rules.",
+		"Run the previous configuration only if its rules are acceptable.")
 )

@@ -3,14 +3,14 @@ package errcode
 // Codes of the verify command.
 var (
 	MirrorTopicSettings = define("MIRROR_TOPIC_SETTINGS", OnlyDelays,
-		"Existing topics of a mirror lack settings that it gives its new ones, such as compaction. This is a warning, and the sink keeps running.",
-		"Run the [commands](../guide/mirrors.md#existing-topics) that `check`, `reload` and `status` print.")
+		"A warning: [existing topics](../guide/mirrors.md#existing-topics) of a mirror lack settings such as compaction.",
+		"Run the commands that `check` prints.")
 	VerifyNotComparable = define("VERIFY_NOT_COMPARABLE", OnlyDelays,
 		"The topic does not hold the state of the table's rows: they have no unique message key, they are outbox events, or the sink drops some changes.",
-		"Leave the table or sink out with `--tables` or `--sink`, or change the setting in the message.")
+		"Leave it out with `--tables` or `--sink`.")
 	VerifySinkBehind = define("VERIFY_SINK_BEHIND", OnlyDelays,
 		"The sink has not published the changes or repairs that `verify` waits for.",
-		"Start binlogmq or resume the sink, and check `binlogmq status`. If the sink is only lagging, raise `--wait`.")
+		"Check `binlogmq status`, or raise `--wait`.")
 	VerifySettingsDiffer = defineStandard("VERIFY_SETTINGS_DIFFER", OnlyDelays,
 		"The sink publishes with other output settings than those in the configuration file.",
 		"Use the file that binlogmq runs with, or apply this one with: `binlogmq reload`.")
