@@ -51,7 +51,7 @@ type Maxwell struct {
 // Debezium holds the options of the debezium and avro codecs, under Debezium's own names.
 type Debezium struct {
 	// The source name in messages, schema names and default topics.
-	// Default: the destination's name.
+	// Default: the pipeline's name.
 	Prefix string `yaml:"topic.prefix"`
 	// Include the schema in keys and values, as JsonConverter does. This adds several kilobytes per message. It is off
 	// with `pulsar.schema: key_value`.

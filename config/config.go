@@ -2,12 +2,12 @@ package config
 
 // Config is the whole configuration. In each section, a field's tag yaml is its key, and the tag
 // enum lists its valid values. A zero field selects the default, which the tag default or the
-// comment states. The tag effect says what a change does; see
-// docs/reference/configuration.md#effects-of-a-change. Links in comments are relative to that page.
+// comment states. The tag effect says what a change does; see package configkey.
+// Links in comments are relative to docs/reference/configuration.md.
 type Config struct {
 	// Part of every identity at a broker. Give test and production their own names and their own topics.
 	Deployment string `yaml:"deployment" default:"default" effect:"restart"`
-	// The [destinations](#destinations).
+	// The [pipelines](#destinations).
 	// Required.
 	Destinations []Destination `yaml:"destinations"`
 	// The [state store](#state-store).
@@ -24,11 +24,10 @@ type Config struct {
 	// Upper bound on resident [memory](#memory). It must cover the other settings.
 	// Default: computed.
 	Memory Bytes `yaml:"memory" effect:"local"`
-	// [Memory](#memory) that all rings and windows share: 64 MiB, or the ring and windows of the largest destination
-	// if that is more.
+	// [Memory](#memory) that all pipelines share for `ring` and `window`: 64 MiB, or what the largest one needs.
 	// Default: computed.
 	Buffers Bytes `yaml:"buffers" effect:"local"`
-	// What the process does when all its destinations have failed. With `wait`, it
+	// What the process does when all pipelines have stopped. With `wait`, it
 	// [stays up and unhealthy](../guide/deployment.md), so that commands and the dashboard still work. With
 	// shared state, set `admin.listen` and a token too.
 	// Default: `exit`, or `wait` with `admin.listen`.

@@ -4,21 +4,21 @@ import "slices"
 
 // Destination is one source and its change stream.
 type Destination struct {
-	// Letters, digits, `-` and `_`. It identifies cursors, producers and metrics; see
-	// [Renamed pipelines](../guide/failures.md#renamed-pipelines). If there are several destinations, each needs one. Give the first
-	// its default, so that it keeps its cursor.
+	// Letters, digits, `-` and `_`. It identifies positions, producers and metrics; see
+	// [Renamed pipelines](../guide/failures.md#renamed-pipelines). If there are several pipelines, each needs one. Give the first
+	// its default, so that it keeps its position.
 	// Default: the URL's database, or `mysql`.
 	Name string `yaml:"name" effect:"rows"`
 	// The [source](#source), as a section or a URL.
 	// Required.
 	Source Source `yaml:"source" effect:"tuning"`
-	// [Table patterns](#table-patterns) to capture. A change starts a new epoch in every sink.
+	// [Table patterns](#table-patterns) to capture.
 	// Default: the URL's database, or all.
 	Tables []string `yaml:"tables" effect:"messages"`
-	// Position when no cursor is saved: `earliest`, `latest`, `gtid:SET`, `FILE:OFFSET` or a time. A purged time is a lost
-	// position. `snapshot` is `latest` plus a snapshot for each sink without a cursor, including sinks added later. Without
-	// this key, only sinks with `mirror` get that snapshot. Keep `snapshot` after the first run, because it also turns on
-	// `snapshot.added_tables`. Under `snapshot`, each broker sink must [say whether it is a mirror](../guide/mirrors.md#snapshot-or-mirror).
+	// Where to start without a saved position: `earliest`, `latest`, `gtid:SET`, `FILE:OFFSET` or a time. A purged time is a lost
+	// position. `snapshot` is `latest` plus a snapshot for each sink without a position, including sinks added later.
+	// Without this key, only mirrors get that snapshot. Keep `snapshot` after the first run, because it also turns on
+	// `snapshot.added_tables`.
 	Start string `yaml:"start" default:"latest" effect:"tuning"`
 	// With `history`, column names and keys come from the binlog with `binlog_row_metadata=FULL`, otherwise from the
 	// schema history, which is checked against the binlog. `log` uses only the binlog and keeps no history.
@@ -26,7 +26,7 @@ type Destination struct {
 	Schema string `yaml:"schema" enum:"history,log" effect:"tuning"`
 	// For MariaDB's system-versioned tables. `current` publishes changes to current rows. `raw` adds history rows, and keeps
 	// the row end column in the key. `live` is `current` for period columns called `row_start` and `row_end`, and `raw` for
-	// others. A change starts a new epoch in every sink.
+	// others.
 	// Default: current.
 	Versioned string `yaml:"system_versioned" enum:"current,live,raw" effect:"rows"` // stays empty if omitted, which means current
 	// The buffer between the source and the slowest sink. When it is full, reading waits.
@@ -101,7 +101,7 @@ func (d *Destination) Snapshots() bool {
 
 // Snapshot configures the scope and speed of snapshots.
 type Snapshot struct {
-	// Table patterns. Each must overlap the destination's `tables`.
+	// Table patterns. Each must overlap the pipeline's `tables`.
 	// Default: all captured.
 	Tables []string `yaml:"tables" effect:"rows"`
 	// SQL conditions by table: `{shop.orders: "id > 1000"}`. They do not filter the stream.
@@ -118,7 +118,7 @@ type Snapshot struct {
 	MaxPending Bytes `yaml:"max_pending" effect:"tuning"`
 	// Concurrent queries, 1 to 32, each with one connection. With 1, rows arrive in table and key order.
 	Workers int `yaml:"workers" default:"2" effect:"tuning"`
-	// Snapshot the [tables that you add](../guide/snapshots.md#re-send-one-table) to the destination or a sink.
+	// Snapshot the [tables that you add](../guide/snapshots.md#re-send-one-table) to the pipeline or a sink.
 	// Default: true under `start: snapshot`.
 	AddedTables bool `yaml:"added_tables" effect:"tuning" empty:"error"` // for the default, see [Destination.LoadsAddedTables]
 
@@ -148,7 +148,7 @@ type Source struct {
 	// Default: unverified, if the server offers it.
 	TLS *TLS `yaml:"tls" accepts:"bool" empty:"error"`
 	// The [replica ID](../guide/mysql.md#replica-id). It must be unique among the source's replicas, including other
-	// destinations.
+	// pipelines.
 	// Default: derived.
 	ServerID uint32 `yaml:"server_id" effect:"local"`
 	// Heartbeat interval. Three missed heartbeats end the connection.
@@ -156,7 +156,7 @@ type Source struct {
 	// Time limit for connecting and logging in.
 	DialTimeout Duration `yaml:"dial_timeout" default:"10s"`
 	// Largest binlog event, compressed or not. An event is usually one large row, or a whole transaction with
-	// `binlog_transaction_compression`. A larger one stops the destination.
+	// `binlog_transaction_compression`. A larger one stops the pipeline.
 	// Default: `256MiB`, or less with `memory`.
 	MaxEvent Bytes `yaml:"max_event" effect:"local"`
 
@@ -174,7 +174,7 @@ type Source struct {
 
 // Ring bounds the events held between the source and the slowest sink.
 type Ring struct {
-	// Size limit. A larger event passes alone. With sinks, the ring fills only while one lags or stalls.
+	// Size limit. A larger event passes alone.
 	Bytes Bytes `yaml:"bytes" default:"16MiB"`
 	// Limit on the number of events.
 	Events int `yaml:"events" default:"65536"`

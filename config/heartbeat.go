@@ -13,14 +13,14 @@ type Heartbeat struct {
 	// Time between heartbeats; at least 100ms.
 	Interval Duration `yaml:"interval" default:"10s" effect:"tuning"`
 	// May use `{destination}`.
-	// Default: the Debezium prefix or destination name, after `__debezium-heartbeat.`.
+	// Default: the Debezium prefix or pipeline name, after `__debezium-heartbeat.`.
 	Topic string `yaml:"topic"`
 }
 
 // Transactions makes a sink publish the boundaries and sizes of source transactions.
 type Transactions struct {
 	// May use `{destination}`.
-	// Default: the Debezium prefix or destination name, and `.transaction`.
+	// Default: the Debezium prefix or pipeline name, and `.transaction`.
 	Topic string `yaml:"topic"`
 	// Also report transactions without published rows, as Debezium does.
 	Empty bool `yaml:"empty"`

@@ -4,13 +4,13 @@ package config
 type Meta struct {
 	// Keep state in local files.
 	File MetaFile `yaml:"file"`
-	// How often a moving cursor is saved. With `0s`, it is saved before each acknowledgement returns.
+	// How often a moving position is saved. With `0s`, it is saved before each acknowledgement returns.
 	SaveInterval Duration `yaml:"save_interval" default:"1s"`
-	// Keep state in ZooKeeper instead. Nodes with the same configuration share the destinations; each has one owner.
+	// Keep state in ZooKeeper instead. Nodes with the same configuration share the pipelines; each has one owner.
 	// Default: off.
 	ZooKeeper *MetaZooKeeper `yaml:"zookeeper"`
 	// Keep state in [MySQL tables](../guide/deployment.md#state-in-mysql) instead. Nodes need no volume, and share the
-	// destinations. A URL can replace the section.
+	// pipelines. A URL can replace the section.
 	// Default: off.
 	MySQL *MetaMySQL `yaml:"mysql"`
 }
@@ -37,9 +37,9 @@ type MetaZooKeeper struct {
 	// This node's display name.
 	// Default: host and process ID.
 	Node string `yaml:"node"`
-	// This node's relative share of destinations, 0 to 1000. With 0, it takes only those that no other node takes.
+	// This node's relative share of pipelines, 0 to 1000. With 0, it takes only those that no other node takes.
 	Weight *int `yaml:"weight" default:"1"`
-	// How long membership must be stable before a running destination moves.
+	// How long membership must be stable before a running pipeline moves.
 	RebalanceDelay Duration `yaml:"rebalance_delay" default:"10s"`
 	// Digest authentication, which [closes the state](../guide/deployment.md#closing-zookeeper-state) to other users. SASL is not
 	// supported. `false` leaves it open to every ZooKeeper client.

@@ -37,9 +37,9 @@ type MetaMySQL struct {
 	// This node's display name.
 	// Default: host and process ID.
 	Node string `yaml:"node"`
-	// This node's relative share of destinations, 0 to 1000. With 0, it takes only those that no other node takes.
+	// This node's relative share of pipelines, 0 to 1000. With 0, it takes only those that no other node takes.
 	Weight *int `yaml:"weight" default:"1"`
-	// How long membership must be stable before a running destination moves.
+	// How long membership must be stable before a running pipeline moves.
 	RebalanceDelay Duration `yaml:"rebalance_delay" default:"10s"`
 	DisableTLS     bool     `yaml:"-" diff:"tls.off"` // as in Source
 }

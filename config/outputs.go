@@ -2,17 +2,16 @@ package config
 
 // Kafka is the cluster of a Kafka sink.
 type Kafka struct {
-	// Bootstrap servers. A start needs one of them, and then [learns the others](../guide/kafka.md#when-a-broker-is-down).
+	// Bootstrap servers.
 	// Required.
 	Brokers Strings `yaml:"brokers" effect:"messages"`
-	// The client ID of all the sink's connections. Brokers use it in their logs and to select a
+	// The client ID, which brokers use in their logs and to select a
 	// [quota](../guide/operating.md#limit-a-sinks-rate).
 	// Default: `binlogmq`.
 	ClientID string `yaml:"client_id" effect:"tuning"` // empty means the default, so that stored digests keep their values
-	// The [delivery mode](../guide/kafka.md#delivery-modes). Even at least once, the producer is idempotent with
-	// `acks=all`, and duplicates keep their sequence.
+	// The [delivery mode](../guide/kafka.md#delivery-modes).
 	Delivery string `yaml:"delivery" enum:"sequenced,transactional,at_least_once" default:"sequenced" effect:"messages"`
-	// Batch compression. If you omit it, a [message that is too large](#large-messages) for its topic gets `gzip`.
+	// Batch compression. See also [large messages](#large-messages).
 	Compression string `yaml:"compression" enum:"none,gzip,snappy,lz4,zstd" default:"none" effect:"tuning"`
 	// See [TLS](#tls).
 	// Default: off.
@@ -73,8 +72,7 @@ type KafkaTopics struct {
 	// If a topic in use is deleted, recreate it and continue with a warning.
 	// Default: `false`; true with `mirror`.
 	Recreate bool `yaml:"recreate"`
-	// Partitions of a new topic; 0 uses the broker's default. A mirror uses [added partitions](../guide/kafka.md#topics)
-	// only in topics that have this count.
+	// Partitions of a new topic; 0 uses the broker's default. See [added partitions](../guide/kafka.md#topics).
 	// Default: `0`.
 	Partitions int32 `yaml:"partitions"`
 	// Replicas of a new topic. 0 uses the broker's default, or [up to three](../guide/kafka.md#topics) if that is one.
@@ -173,8 +171,7 @@ type PulsarHold struct {
 type PulsarTopics struct {
 	// Create missing topics.
 	Create *bool `yaml:"create" default:"true"`
-	// Partitions of a new topic. A mirror uses [added partitions](../guide/kafka.md#topics) only in topics that have
-	// this count.
+	// Partitions of a new topic. See [added partitions](../guide/kafka.md#topics).
 	Partitions int32 `yaml:"partitions" default:"1"`
 	// Give each topic a compaction threshold of 64 MiB, unless it has its own, and compact it before it fills a
 	// [backlog quota](../guide/pulsar.md#backlog-quotas). Needs `admin_url` and topic policies.

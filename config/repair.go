@@ -11,7 +11,7 @@ import (
 type AutoRepair struct {
 	// The time from a drift event to the comparison of its table.
 	Delay *Duration `yaml:"delay" default:"30s"`
-	// The interval between audits of all tables. `0` disables them.
+	// The interval between comparisons of all tables. `0` disables them.
 	Every *Duration `yaml:"every" default:"24h"`
 	// The most keys of a table to delete in 24 hours, as a percentage or a number. 100 are always allowed.
 	MaxDeletes string `yaml:"max_deletes" default:"10%"`

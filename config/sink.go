@@ -29,8 +29,7 @@ type Sink struct {
 	// Time zone of TIMESTAMP values. For debezium and avro, another zone needs `debezium.time_formats.timestamp`.
 	// DATETIME values are never converted. On a server outside UTC, a new sink [may need this key](formats.md#servers-outside-utc).
 	TimeZone string `yaml:"time_zone" default:"UTC" effect:"rows"`
-	// Add the UTC offset to a TIMESTAMP in a key if it is in [a repeated hour](formats.md#the-repeated-hour). It does
-	// not apply to debezium and avro.
+	// Add the UTC offset to a TIMESTAMP in a key if it is in [a repeated hour](formats.md#the-repeated-hour). It does not apply to debezium and avro.
 	// Default: true if `time_zone` has set its clocks back since 2000, and there is no `compatibility`.
 	KeyOffsets *bool `yaml:"key_offsets" effect:"rows" implied:"false" empty:"error"` // stays nil if omitted
 	// Template, which may also use `{destination}`. The default starts with `persistent://public/default/` on Pulsar,
@@ -81,7 +80,7 @@ type Sink struct {
 	// Message headers. `row` applies to row changes and `tables` to DDL. Snapshot rows have `snapshot` instead of
 	// `gtid`. Numbers are decimal text.
 	Headers *[]string `yaml:"headers" enum:"seq,gtid,row,destination,schema,table,op,position,commit_time,epoch,tables" default:"[seq, gtid, row, tables]" effect:"messages"`
-	// Table patterns that narrow the destination's `tables`.
+	// Table patterns that narrow the pipeline's `tables`.
 	// Default: all captured.
 	Tables []string `yaml:"tables" effect:"messages"`
 	// Encoders in addition to the publisher, which also encodes. With 0, the total is one per CPU, at most four. Order

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -154,36 +153,17 @@ func (keys configKeys) rows(section, prefix string) string {
 	return out.String()
 }
 
-// sharedSection matches the path to a section that the page describes once for all its uses.
-var sharedSection = regexp.MustCompile(`^.*\.((?:tls|oauth)\.)`)
-
-// WithEffect lists the keys that have an effect, except those whose section has it too.
-func (configKeys) WithEffect(effect configkey.Effect) string {
+// RestartKeys lists the keys that a reload refuses, except those whose whole section it refuses.
+func (configKeys) RestartKeys() string {
 	index := configkey.NewIndex[config.Config]()
-	levels := []struct {
-		title, prefix string
-		names         []string
-	}{{title: "Sink", prefix: "destinations.sinks."}, {title: "Destination", prefix: "destinations."}, {title: "Top level"}}
+	var names []string
 	for _, path := range slices.Sorted(maps.Keys(index)) {
 		name := index[path].Tag.Get("yaml")
 		section := index[strings.TrimSuffix(path, "."+name)]
-		isInherited := path != name && section.Effect == effect
-		if name == "-" || index[path].Effect != effect || isInherited {
-			continue
-		}
-		for i, level := range levels {
-			if short, found := strings.CutPrefix(path, level.prefix); found {
-				levels[i].names = append(level.names, sharedSection.ReplaceAllString(short, "$1"))
-				break
-			}
+		isInherited := path != name && section.Effect == configkey.Restart
+		if name != "-" && index[path].Effect == configkey.Restart && !isInherited {
+			names = append(names, path)
 		}
 	}
-	var lists []string
-	for _, level := range slices.Backward(levels) {
-		slices.Sort(level.names)
-		if len(level.names) > 0 {
-			lists = append(lists, level.title+": "+codes(slices.Compact(level.names))+".")
-		}
-	}
-	return strings.Join(lists, " ")
+	return codes(names)
 }
