@@ -49,7 +49,7 @@ func TestWhatAChangeReruns(t *testing.T) {
 		"a/nested/ü b_test.go":    {"a/nested", "tools/docs"},
 		"connector/ddl/a_test.go": {"connector", "tools/docs"},
 		"README.md":               {"c", "tools/docs"},
-		"docs/guide/failures.md":   {"c", "tools/docs"},
+		"docs/guide/failures.md":  {"c", "tools/docs"},
 		"docs/chart.csv":          all,
 		"a/embedded.md":           all,
 		"a/testdata/advice.md":    all,
