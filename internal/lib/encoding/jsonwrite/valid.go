@@ -10,15 +10,24 @@ const maxDepth = 100
 
 // Valid is [json.Valid], but faster on valid input.
 func Valid(b []byte) bool {
-	i := skipValue(b, skipSpace(b, 0), 0)
-	return i >= 0 && skipSpace(b, i) == len(b) || json.Valid(b)
+	end := skipValue(b, skipSpace(b, 0), 0)
+	scanned := end >= 0 && skipSpace(b, end) == len(b)
+	return scanned || json.Valid(b)
 }
 
 func skipSpace(b []byte, i int) int {
-	for i < len(b) && b[i] <= ' ' && (b[i] == ' ' || b[i] == '\n' || b[i] == '\r' || b[i] == '\t') {
+	for i < len(b) && b[i] <= ' ' && isSpace(b[i]) {
 		i++
 	}
 	return i
+}
+
+func isSpace(c byte) bool {
+	switch c {
+	case ' ', '\n', '\r', '\t':
+		return true
+	}
+	return false
 }
 
 // byteAt returns b[i], or 0 outside b.
@@ -57,7 +66,8 @@ func skipWord(b []byte, i int, word string) int {
 }
 
 func skipContainer(b []byte, i int, closing byte, depth int) int {
-	if i = skipSpace(b, i+1); byteAt(b, i) == closing {
+	i = skipSpace(b, i+1)
+	if byteAt(b, i) == closing {
 		return i + 1
 	}
 	if depth == maxDepth {
@@ -65,18 +75,22 @@ func skipContainer(b []byte, i int, closing byte, depth int) int {
 	}
 	for {
 		if closing == '}' {
-			if i = skipString(b, i); i < 0 {
+			i = skipString(b, i)
+			if i < 0 {
 				return -1
 			}
-			if i = skipSpace(b, i); byteAt(b, i) != ':' {
+			i = skipSpace(b, i)
+			if byteAt(b, i) != ':' {
 				return -1
 			}
 			i = skipSpace(b, i+1)
 		}
-		if i = skipValue(b, i, depth+1); i < 0 {
+		i = skipValue(b, i, depth+1)
+		if i < 0 {
 			return -1
 		}
-		switch i = skipSpace(b, i); byteAt(b, i) {
+		i = skipSpace(b, i)
+		switch byteAt(b, i) {
 		case closing:
 			return i + 1
 		case ',':
@@ -106,7 +120,8 @@ func skipString(b []byte, i int) int {
 				i++
 			}
 			for range n {
-				if i++; strings.IndexByte(allowed, byteAt(b, i)) < 0 {
+				i++
+				if strings.IndexByte(allowed, byteAt(b, i)) < 0 {
 					return -1
 				}
 			}
@@ -127,7 +142,8 @@ func skipNumber(b []byte, i int) int {
 		i = skipDigits(b, i+1)
 	}
 	if c := byteAt(b, i); c == 'e' || c == 'E' {
-		if c = byteAt(b, i+1); c == '+' || c == '-' {
+		c = byteAt(b, i+1)
+		if c == '+' || c == '-' {
 			i++
 		}
 		i = skipDigits(b, i+1)
