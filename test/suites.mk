@@ -114,4 +114,4 @@ bench-peers: prepare build
 
 # Writes the latest figures of those two targets into docs/internals/benchmarks.md and its chart.
 bench-docs:
-	go run ./test/bench/report '$(BENCH_OUT)/figures.log'
+	go run ./test/bench/report '$(BENCH_OUT)/figures.log' docs/internals/benchmarks.md docs/internals/benchmarks.svg

@@ -1,6 +1,6 @@
-// Command report fills the tables of docs/internals/benchmarks.md, and draws its chart.
+// Command report fills the tables of the page of benchmarks, and draws its chart.
 //
-//	report LOG
+//	report LOG PAGE CHART
 //
 // LOG is the output of the benchmarks. If it has a figure twice, the last one counts.
 // In the page, the lines after <!-- figures: NAME --> are replaced up to the next blank one,
@@ -18,25 +18,20 @@ import (
 	"text/template"
 )
 
-const (
-	pagePath  = "docs/internals/benchmarks.md"
-	chartPath = "docs/internals/benchmarks.svg"
-)
-
 //go:embed tables.tmpl
 var tables string
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 2 {
-		log.Fatal("usage: report LOG")
+	if len(os.Args) != 4 {
+		log.Fatal("usage: report LOG PAGE CHART")
 	}
-	if err := report(os.Args[1]); err != nil {
+	if err := report(os.Args[1], os.Args[2], os.Args[3]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func report(logPath string) error {
+func report(logPath, pagePath, chartPath string) error {
 	output, err := os.ReadFile(logPath)
 	if err != nil {
 		return err

@@ -32,7 +32,7 @@ figure backlog_maxwell_cpu 20.6 cpu-s/1M-rows
 }
 
 func TestEachTableOfThePageHasATemplate(t *testing.T) {
-	page, err := os.ReadFile("../../../" + pagePath)
+	page, err := os.ReadFile("../../../docs/internals/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
