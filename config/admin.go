@@ -11,18 +11,18 @@ const adminPort = "8088"
 // Admin configures the HTTP server for probes, metrics, live control and the
 // dashboard.
 type Admin struct {
-	// `host:port`. Without a [token](api.md#access), it serves only probes and metrics.
+	// `host:port`. See [Access](api.md#access).
 	// Default: off.
 	Listen string `yaml:"listen" effect:"restart"`
-	// The `host` or `host:port` at which other nodes reach this one, so that
-	// [any node answers](../guide/deployment.md#any-node-answers) for the cluster. All nodes need the same token.
+	// The `host` or `host:port` at which other nodes reach this one, so that [any node
+	// answers](../guide/deployment.md#any-node-answers). All nodes need the same token.
 	Advertise string `yaml:"advertise" effect:"restart"`
 	// Bearer token for `/api/`, the dashboard and profiles. An empty value means no token.
 	// Default: none.
 	Token Secret `yaml:"token" effect:"local"`
 	// A file with the token, reread for each request.
 	TokenFile string `yaml:"token_file" effect:"local"`
-	// Serve HTTPS, including the probes: `{cert: FILE, key: FILE}`. The files are reread for each connection.
+	// Serve HTTPS, including the probes.
 	// Default: off.
 	TLS *ServerTLS `yaml:"tls" effect:"restart" accepts:"bool" empty:"error"`
 	// Refuse every change, including snapshot requests and reloads, also through the socket.

@@ -14,7 +14,7 @@ type Canal struct {
 	// Parent of Canal's znodes, or `off`. Canal's clients know only the default. Requires ZooKeeper.
 	// Default: `/otter/canal`.
 	ZooKeeperRoot string `yaml:"zookeeper_root"`
-	// `false` serves clients without a login. Without it, a listener beyond loopback needs `user`.
+	// `false` serves clients without a login. Otherwise a listener beyond loopback needs `user`.
 	Auth *bool `yaml:"auth" empty:"error"`
 	// The login name. Set it together with `password`.
 	User string `yaml:"user"`
@@ -29,8 +29,7 @@ type Canal struct {
 	TLS *ServerTLS `yaml:"tls" accepts:"bool" empty:"error"`
 	// Further connections are closed. Up to a quarter may be unauthenticated.
 	MaxConnections int `yaml:"max_connections" default:"1000"`
-	// Limit for batches in flight to all clients, counted at 1.5 times their entry size. A client that stops reading yields
-	// its share to the others.
+	// Limit for batches in flight to all clients, counted at 1.5 times their entry size.
 	Memory Bytes `yaml:"memory" default:"64MiB"`
 	// Closes a connection without requests, unless the client sets its own timeout.
 	IdleTimeout Duration `yaml:"idle_timeout" default:"1h"`
@@ -40,7 +39,7 @@ type Canal struct {
 	// With `narrow`, a client sees tables that match both its filter and `tables`. With `replace`, its filter replaces
 	// `tables`, except for exclusions.
 	Filter string `yaml:"filter" enum:"narrow,replace" default:"narrow"`
-	// Format of ENUM and SET values.
+	// ENUM and SET values as `ordinal` (index or bit mask) or `label`.
 	Enum string `yaml:"enum" enum:"ordinal,label" default:"ordinal"`
 	// Time zone of TIMESTAMP values.
 	TimeZone string `yaml:"time_zone" default:"UTC"`

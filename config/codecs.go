@@ -4,13 +4,13 @@ package config
 type CanalJSON struct {
 	// Binary values as `latin1` (one character per byte, as in Canal) or `base64`.
 	Binary string `yaml:"binary" enum:"latin1,base64" default:"latin1"`
-	// ENUM and SET values as `ordinal` (index or bit mask, as in Canal) or `label`.
+	// ENUM and SET values as `ordinal` (index or bit mask) or `label`.
 	Enum string `yaml:"enum" enum:"ordinal,label" default:"ordinal"`
 }
 
 // CanalProtobuf holds the options of the canal-protobuf codec.
 type CanalProtobuf struct {
-	// Format of ENUM and SET values.
+	// ENUM and SET values as `ordinal` (index or bit mask) or `label`.
 	Enum string `yaml:"enum" enum:"ordinal,label" default:"ordinal"`
 }
 
@@ -59,8 +59,7 @@ type Debezium struct {
 	Schemas *bool `yaml:"schemas.enable"`
 	// DECIMAL as `precise` (Connect Decimal: the unscaled number in base64), `string` or `double`.
 	Decimal string `yaml:"decimal.handling.mode" enum:"precise,string,double" default:"precise"`
-	// Temporal precision. `connect` uses milliseconds, and `isostring` [text](formats.md#debezium). Both limit TIME to
-	// one day.
+	// `connect` uses milliseconds, and `isostring` [text](formats.md#debezium). Both limit TIME to one day.
 	Time string `yaml:"time.precision.mode" enum:"adaptive_time_microseconds,microseconds,connect,isostring" default:"adaptive_time_microseconds"`
 	// BIGINT UNSIGNED as `long` or `precise` (Connect Decimal). See
 	// [values that do not fit](formats.md#values-that-do-not-fit).
@@ -68,15 +67,14 @@ type Debezium struct {
 	BigintUnsigned string `yaml:"bigint.unsigned.handling.mode" enum:"long,precise"` // see WithModes
 	// Binary values as `bytes`, `base64` (the same text, typed as a string), `base64-url-safe` or `hex`.
 	Binary string `yaml:"binary.handling.mode" enum:"bytes,base64,base64-url-safe,hex" default:"bytes"`
-	// For [values that do not fit their type](formats.md#values-that-do-not-fit), such as zero dates. `warn` writes
-	// null. `fail` stops the sink. So does such a value in a key, unless `warn` is explicit.
+	// For [values that do not fit](formats.md#values-that-do-not-fit), `warn` writes null, and `fail` stops the sink.
 	// Default: warn, except in keys.
 	Failure string `yaml:"event.converting.failure.handling.mode" enum:"warn,fail"` // see WithModes
 	// `t` skips TRUNCATE events. `none` publishes them to the table's topic.
 	// Default: `t`.
 	Skipped string `yaml:"skipped.operations" enum:"t,none" json:",omitempty"` // "" is Debezium's default, t
 
-	// The format of keys. `string` writes `Struct{id=7}`, like StringConverter.
+	// `string` writes `Struct{id=7}`, like StringConverter.
 	// Default: `json`; avro with a schema registry.
 	KeyConverter string `yaml:"key.converter" enum:"json,string,avro"`
 	// Include the schema in JSON keys.
@@ -95,8 +93,8 @@ type Debezium struct {
 
 	// Saved hashes of this type predate these fields.
 
-	// In JSON value schemas, give NOT NULL columns with `DEFAULT CURRENT_TIMESTAMP` Debezium's default, 1970, so that a JDBC
-	// sink can add them. Requires `auto_repair.after_alter`.
+	// In JSON value schemas, give NOT NULL columns with `DEFAULT CURRENT_TIMESTAMP` [a default](formats.md#debezium).
+	// Requires `auto_repair.after_alter`.
 	TimestampDefaults bool `yaml:"timestamp_defaults" json:",omitzero"`
 	// Write [schemas with which a JDBC sink follows migrations](formats.md#portable-schemas). This changes keys.
 	// Requires `auto_repair.after_alter`.

@@ -5,14 +5,14 @@ package config
 // comment states. The tag effect says what a change does; see package configkey.
 // Links in comments are relative to docs/reference/configuration.md.
 type Config struct {
-	// Part of every identity at a broker. Give test and production their own names and their own topics.
+	// A name for [sharing a broker](../guide/kafka.md#sharing-a-cluster), as between test and production.
 	Deployment string `yaml:"deployment" default:"default" effect:"restart"`
 	// The [pipelines](#destinations).
 	// Required.
 	Destinations []Destination `yaml:"destinations"`
 	// The [state store](#state-store).
 	Meta Meta `yaml:"meta" effect:"restart"`
-	// The [HTTP server](api.md) for probes, metrics, live control and the dashboard.
+	// The [HTTP server](api.md).
 	Admin Admin `yaml:"admin"`
 	// The [Canal server](#canal-server).
 	// Default: off.
@@ -27,9 +27,9 @@ type Config struct {
 	// [Memory](#memory) that all pipelines share for `ring` and `window`: 64 MiB, or what the largest one needs.
 	// Default: computed.
 	Buffers Bytes `yaml:"buffers" effect:"local"`
-	// What the process does when all pipelines have stopped. With `wait`, it
-	// [stays up and unhealthy](../guide/deployment.md), so that commands and the dashboard still work. With
-	// shared state, set `admin.listen` and a token too.
+	// What the process does when all pipelines have stopped. It can `exit`, or `wait` and [stay
+	// unhealthy](../guide/deployment.md), so that commands and the dashboard still work. With shared state, set
+	// `admin.listen` and a token too.
 	// Default: `exit`, or `wait` with `admin.listen`.
 	OnFailure string `yaml:"on_failure" enum:"exit,wait" effect:"local"`
 

@@ -14,7 +14,18 @@ import (
 )
 
 // documented is a row of a table of keys whose second column begins with a value.
-var documented = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| `([^`]+)`")
+var documented = regexp.MustCompile("(?m)^\\| `([a-z0-9_.`, ]+)` \\| `([^`]+)`")
+
+// documentedDefaults returns the default of each key in the rows of a text. A row can have several keys.
+func documentedDefaults(text string) map[string]string {
+	values := map[string]string{}
+	for _, row := range documented.FindAllStringSubmatch(text, -1) {
+		for key := range strings.SplitSeq(row[1], "`, `") {
+			values[key] = row[2]
+		}
+	}
+	return values
+}
 
 // TestDocumentedDefaults proves that setting a key to its default from docs/reference/configuration.md changes nothing.
 func TestDocumentedDefaults(t *testing.T) {
@@ -34,8 +45,7 @@ func TestDocumentedDefaults(t *testing.T) {
 		text string
 		path []string // from the root to its keys; "0" is a list's first element
 	}{{top, nil}, {destination, []string{"destinations", "0"}}, {sink, []string{"destinations", "0", "sinks", "0"}}} {
-		for _, row := range documented.FindAllStringSubmatch(section.text, -1) {
-			key, text := row[1], row[2]
+		for key, text := range documentedDefaults(section.text) {
 			n++
 			base := example(key)
 			plain := parsed(t, base)

@@ -4,9 +4,8 @@ import "slices"
 
 // Destination is one source and its change stream.
 type Destination struct {
-	// Letters, digits, `-` and `_`. It identifies positions, producers and metrics; see
-	// [Renamed pipelines](../guide/failures.md#renamed-pipelines). If there are several pipelines, each needs one. Give the first
-	// its default, so that it keeps its position.
+	// Letters, digits, `-` and `_`. If there are several pipelines, each needs one. Give the first its default, so that
+	// it is not [renamed](../guide/failures.md#renamed-pipelines).
 	// Default: the URL's database, or `mysql`.
 	Name string `yaml:"name" effect:"rows"`
 	// The [source](#source), as a section or a URL.
@@ -15,13 +14,13 @@ type Destination struct {
 	// [Table patterns](#table-patterns) to capture.
 	// Default: the URL's database, or all.
 	Tables []string `yaml:"tables" effect:"messages"`
-	// Where to start without a saved position: `earliest`, `latest`, `gtid:SET`, `FILE:OFFSET` or a time. A purged time is a lost
-	// position. `snapshot` is `latest` plus a snapshot for each sink without a position, including sinks added later.
-	// Without this key, only mirrors get that snapshot. Keep `snapshot` after the first run, because it also turns on
-	// `snapshot.added_tables`.
+	// Where to start without a saved position: `earliest`, `latest`, `gtid:SET`, `FILE:OFFSET` or a time. A purged time
+	// is a lost position. `snapshot` is `latest` plus a snapshot for each sink without a position, including sinks
+	// added later. Without this key, only mirrors get that snapshot. [Keep the key](../guide/operating.md#add-a-sink)
+	// after the first run.
 	Start string `yaml:"start" default:"latest" effect:"tuning"`
-	// With `history`, column names and keys come from the binlog with `binlog_row_metadata=FULL`, otherwise from the
-	// schema history, which is checked against the binlog. `log` uses only the binlog and keeps no history.
+	// `history` keeps a [schema history](../guide/mysql.md#schema-history). `log` takes column names and keys only from
+	// the binlog, and needs `binlog_row_metadata=FULL`.
 	// Default: `history`.
 	Schema string `yaml:"schema" enum:"history,log" effect:"tuning"`
 	// For MariaDB's system-versioned tables. `current` publishes changes to current rows. `raw` adds history rows, and keeps
@@ -29,7 +28,7 @@ type Destination struct {
 	// others.
 	// Default: current.
 	Versioned string `yaml:"system_versioned" enum:"current,live,raw" effect:"rows"` // stays empty if omitted, which means current
-	// The buffer between the source and the slowest sink. When it is full, reading waits.
+	// The buffer between the source and the slowest sink.
 	Ring Ring `yaml:"ring" effect:"tuning"`
 	// A sink that blocks others this long gets its own binlog reader until it catches up. With `0s`, one stalled sink
 	// stalls all.
@@ -48,11 +47,10 @@ type Destination struct {
 	// When a table's definition is lost or unsupported: `stop`, or `skip` its rows.
 	OnTableError string `yaml:"on_table_error" enum:"stop,skip" default:"stop" effect:"tuning"`
 
-	// [Columns that no sink, client or snapshot gets](../guide/rules.md#columns-hidden-from-all-sinks). All matching entries apply.
+	// [Columns that no sink, client or snapshot gets](../guide/rules.md#columns-hidden-from-all-sinks).
 	Columns []ColumnSelection `yaml:"columns" effect:"rows"`
-	// The least time between two reads of the live binlog, so that the brokers get batches. Under load, it adds half
-	// of that to the latency. A change after a quiet period, a backlog, a large transaction and a snapshot do not
-	// wait. At most `1s`; `0` turns it off.
+	// The least time between two reads of the live binlog, so that the brokers get batches. It adds half of that to the
+	// latency, but only under steady load. At most `1s`; `0` turns it off.
 	Linger Duration `yaml:"linger" default:"10ms" effect:"local"` // stored digests never had it
 
 	widened bool // Tables starts with the pattern that Config.widen added
@@ -109,7 +107,7 @@ type Snapshot struct {
 	// Limit on rows scanned per second and per query; 0 means none. It covers all workers.
 	// Default: `0`.
 	RowsPerSecond int64 `yaml:"rows_per_second" effect:"tuning"`
-	// Approximate result size per query, 16KiB to 8MiB. Several chunks are in memory at once.
+	// Approximate result size per query, 16KiB to 8MiB.
 	// Default: `1MiB`, or `512KiB` if `max_pending` is below 4MiB.
 	ChunkBytes Bytes `yaml:"chunk_bytes" effect:"tuning"`
 	// Limit on chunks kept in the state store until they are acknowledged. Above it, reading waits for the running
@@ -147,8 +145,7 @@ type Source struct {
 	// `false` turns [encryption](../guide/mysql.md#encryption) off. `true` or a [section](#tls) requires it.
 	// Default: unverified, if the server offers it.
 	TLS *TLS `yaml:"tls" accepts:"bool" empty:"error"`
-	// The [replica ID](../guide/mysql.md#replica-id). It must be unique among the source's replicas, including other
-	// pipelines.
+	// The [replica ID](../guide/mysql.md#replica-id). It must be unique, also among pipelines.
 	// Default: derived.
 	ServerID uint32 `yaml:"server_id" effect:"local"`
 	// Heartbeat interval. Three missed heartbeats end the connection.
@@ -163,8 +160,8 @@ type Source struct {
 	// Publish a transaction only [after its commit](../guide/failover.md#waiting-for-commits): `always`, `never`, or with `auto` on a
 	// semi-synchronous server.
 	WaitForCommit string `yaml:"wait_for_commit" enum:"auto,always,never" default:"auto" effect:"local"`
-	// [Patterns](#table-patterns) of captured tables that are written on a [filtered replica](../guide/failover.md#replicas)
-	// itself, so that its filters may exclude them.
+	// [Patterns](#table-patterns) of captured tables that are written on a [filtered
+	// replica](../guide/failover.md#replicas) itself.
 	// Default: none.
 	LocalTables []string `yaml:"local_tables"`
 

@@ -60,8 +60,7 @@ type Avro struct {
 	// `debezium.unwrap`.
 	// Default: `envelope`.
 	Layout string `yaml:"layout" enum:"envelope,flat"`
-	// `stable` chooses [field types that survive widening a column](formats.md#stable-types). `declared` follows the
-	// column's type, as Debezium does.
+	// `stable` types survive widening a column. `declared` follows the column's type, as Debezium does.
 	// Default: stable, unless [another option contradicts it](formats.md#stable-types).
 	Types string `yaml:"types" enum:"declared,stable"` // stays empty if omitted; see Sink.AvroTypes
 	// The [schema registry](formats.md#avro).
@@ -78,9 +77,9 @@ type Registry struct {
 	User string `yaml:"user" effect:"tuning"`
 	// Its password or API secret.
 	Password Secret `yaml:"password" effect:"tuning"`
-	// File with the password, read for each request.
+	// A [file](../guide/deployment.md#secrets-in-files) with the password.
 	PasswordFile string `yaml:"password_file" effect:"local"`
-	// File with a bearer token, read for each request.
+	// A [file](../guide/deployment.md#secrets-in-files) with a token.
 	TokenFile string `yaml:"token_file" effect:"local"`
 	// Get bearer tokens from an [OAuth server](#oauth).
 	// Default: off.

@@ -6,20 +6,18 @@ type Meta struct {
 	File MetaFile `yaml:"file"`
 	// How often a moving position is saved. With `0s`, it is saved before each acknowledgement returns.
 	SaveInterval Duration `yaml:"save_interval" default:"1s"`
-	// Keep state in ZooKeeper instead. Nodes with the same configuration share the pipelines; each has one owner.
+	// Keep state in ZooKeeper instead, for a [cluster](../guide/deployment.md#run-a-cluster).
 	// Default: off.
 	ZooKeeper *MetaZooKeeper `yaml:"zookeeper"`
-	// Keep state in [MySQL tables](../guide/deployment.md#state-in-mysql) instead. Nodes need no volume, and share the
-	// pipelines. A URL can replace the section.
+	// Keep state in [MySQL tables](../guide/deployment.md#state-in-mysql) instead. A URL can replace the section.
 	// Default: off.
 	MySQL *MetaMySQL `yaml:"mysql"`
 }
 
 // MetaFile keeps cursors in files of a directory.
 type MetaFile struct {
-	// Locked by one process at a time. Its files have mode 0600, so run commands as their owner or as root. A relative
-	// path starts at the working directory, so prefer an absolute one. If it is missing there but exists next to this
-	// file, binlogmq [stops](errors.md#state_wrong_directory).
+	// Locked by one process at a time. Run commands as its owner or as root. A relative path starts at the [working
+	// directory](errors.md#state_wrong_directory), so prefer an absolute one.
 	// Default: `./data`.
 	Directory string `yaml:"directory"`
 }

@@ -11,7 +11,7 @@ import (
 
 // MetaMySQL keeps the state in MySQL tables, where nodes share the destinations.
 type MetaMySQL struct {
-	// `mysql://user@host/database`, with the same forms as `source.url`.
+	// Like `source.url`.
 	URL Secret `yaml:"url"` // resolving moves its parts to the other fields
 	// `host:port` or a socket path. From a list, the writable server is used.
 	// Required without a URL.

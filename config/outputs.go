@@ -5,13 +5,12 @@ type Kafka struct {
 	// Bootstrap servers.
 	// Required.
 	Brokers Strings `yaml:"brokers" effect:"messages"`
-	// The client ID, which brokers use in their logs and to select a
-	// [quota](../guide/operating.md#limit-a-sinks-rate).
+	// The client ID, for logs and [quotas](../guide/operating.md#limit-a-sinks-rate).
 	// Default: `binlogmq`.
 	ClientID string `yaml:"client_id" effect:"tuning"` // empty means the default, so that stored digests keep their values
 	// The [delivery mode](../guide/kafka.md#delivery-modes).
 	Delivery string `yaml:"delivery" enum:"sequenced,transactional,at_least_once" default:"sequenced" effect:"messages"`
-	// Batch compression. See also [large messages](#large-messages).
+	// Batch compression.
 	Compression string `yaml:"compression" enum:"none,gzip,snappy,lz4,zstd" default:"none" effect:"tuning"`
 	// See [TLS](#tls).
 	// Default: off.
@@ -23,7 +22,7 @@ type Kafka struct {
 	Topics KafkaTopics `yaml:"topics" effect:"tuning"`
 	// Batch size limit, from 1KiB to 96MiB. The topic's `max.message.bytes` also applies.
 	BatchBytes Bytes `yaml:"batch_bytes" default:"1000000" effect:"tuning"` // the default fits the request limit of Azure Event Hubs
-	// Unanswered Produce requests per broker, 1 to 5. More hide network delay in a backlog.
+	// Unanswered Produce requests per broker, 1 to 5.
 	RequestsInFlight int `yaml:"requests_in_flight" default:"5" effect:"tuning"`
 	// Time that a broker may take for a request, from 10ms to 1h. Without any answer, a produce request is retried after
 	// 1.5 times as long.
@@ -45,7 +44,7 @@ type Kafka struct {
 
 // SASL authenticates against Kafka.
 type SASL struct {
-	// The SASL mechanism. `oauthbearer` takes one of `token_file`, `oauth` and `aws_iam`.
+	// `oauthbearer` takes one of `token_file`, `oauth` and `aws_iam`.
 	// Default: with a token, `oauthbearer`.
 	Mechanism string `yaml:"mechanism" enum:"plain,scram-sha-256,scram-sha-512,oauthbearer"`
 	// The user name.
@@ -72,7 +71,7 @@ type KafkaTopics struct {
 	// If a topic in use is deleted, recreate it and continue with a warning.
 	// Default: `false`; true with `mirror`.
 	Recreate bool `yaml:"recreate"`
-	// Partitions of a new topic; 0 uses the broker's default. See [added partitions](../guide/kafka.md#topics).
+	// Partitions of a new topic; 0 uses the broker's default.
 	// Default: `0`.
 	Partitions int32 `yaml:"partitions"`
 	// Replicas of a new topic. 0 uses the broker's default, or [up to three](../guide/kafka.md#topics) if that is one.
@@ -80,13 +79,13 @@ type KafkaTopics struct {
 	ReplicationFactor int16 `yaml:"replication_factor"`
 	// Settings of a new topic, such as `min.insync.replicas`. They override [those of a mirror](../guide/kafka.md#topics).
 	Configs map[string]string `yaml:"configs"`
-	// [Other settings for some topics](../guide/kafka.md#topic-groups). The first matching entry applies.
+	// [Other settings for some topics](../guide/kafka.md#topic-groups).
 	Groups []KafkaTopicGroup `yaml:"groups" json:",omitzero"`
 }
 
 // KafkaTopicGroup overrides [KafkaTopics] for the topics that it matches.
 type KafkaTopicGroup struct {
-	// Topic names, with `*` and `?` as wildcards. A pattern that begins with `!` excludes topics from the group.
+	// Topic names, with `*` and `?` as wildcards. A leading `!` excludes topics.
 	// Required.
 	Match []string `yaml:"match"`
 	// Partitions of a new topic.
@@ -101,11 +100,12 @@ type KafkaTopicGroup struct {
 
 // Pulsar is the cluster of a Pulsar sink.
 type Pulsar struct {
-	// `pulsar://host:port` or `pulsar+ssl://host:port`. List several brokers as `pulsar://a:6650,b:6650`.
+	// `pulsar://host:port` or `pulsar+ssl://host:port`. You can [list
+	// several](../guide/pulsar.md#when-a-broker-is-down).
 	// Required.
 	URL string `yaml:"url" effect:"messages"`
-	// `http://host:port` of the admin service, for creating partitioned topics and reading policies.
-	// List several as `http://a:8080,b:8080`, so that [one may fail](../guide/pulsar.md#when-a-broker-is-down).
+	// `http://host:port` of the admin service, for creating partitioned topics and reading policies. You can [list
+	// several](../guide/pulsar.md#when-a-broker-is-down).
 	AdminURL string `yaml:"admin_url" effect:"tuning"`
 	// The authentication token.
 	Token Secret `yaml:"token" effect:"tuning"`
@@ -120,7 +120,7 @@ type Pulsar struct {
 	// `wire` is binlogmq's own producer. `client` is the official Go client, which uses several times the CPU and
 	// reports less about failures. You can switch at any time.
 	Producer string `yaml:"producer" enum:"wire,client" default:"wire" effect:"tuning"`
-	// Pack several messages into one entry. Requires `wire`. `init` enables it.
+	// Pack several messages into one entry. Requires `wire`.
 	Batching bool `yaml:"batching" effect:"tuning"`
 	// Message compression.
 	Compression string `yaml:"compression" enum:"none,lz4,zlib,zstd,snappy" default:"none" effect:"tuning"`
@@ -128,7 +128,7 @@ type Pulsar struct {
 	Topics PulsarTopics `yaml:"topics" effect:"tuning"`
 	// Stop if broker deduplication is off. With `false`, warn and deliver at least once.
 	RequireDeduplication *bool `yaml:"require_deduplication" default:"true" effect:"tuning" empty:"error"`
-	// Time until an unanswered send is retried in a new session, with the same sequence ID.
+	// Time until an unanswered send is retried in a new session.
 	Watchdog Duration `yaml:"watchdog" default:"30s" effect:"tuning"`
 	// Largest message before compression. Set at most the broker's `maxMessageSize` (5 MiB by default) minus 10 KiB.
 	MaxMessageBytes Bytes `yaml:"max_message_bytes" default:"5232640" effect:"tuning"`
@@ -140,12 +140,11 @@ type Pulsar struct {
 	IdleTimeout Duration `yaml:"idle_timeout" effect:"tuning"`
 	// Above this number, the longest-idle producers are closed early. Those with messages in flight stay open.
 	MaxProducers int `yaml:"max_producers" default:"5000" effect:"tuning"`
-	// The `TENANT/NAMESPACE` of the small topic that detects lost state. If the namespace of `topic` depends on the
-	// table, the default is `public/default`.
+	// The `TENANT/NAMESPACE` of the [marker topic](../guide/pulsar.md#topics). If the namespace of `topic` depends on
+	// the table, the default is `public/default`.
 	// Default: namespace of `topic`.
 	MarkerNamespace string `yaml:"marker_namespace" effect:"messages"`
-	// The [Pulsar schema](../guide/pulsar.md#schemas) of the messages. `json` needs `codec: flat`. Pulsar IO sinks need
-	// `key_value`, which changes keys. `init` writes `json` or `string`.
+	// The [Pulsar schema](../guide/pulsar.md#schemas) of the messages. `json` needs `codec: flat`.
 	Schema string `yaml:"schema" enum:"bytes,string,json,key_value" default:"bytes" effect:"rows"`
 	// [Keep recent messages](../guide/pulsar.md#retention) for consumers that subscribe later. Set it to `false` only if a
 	// retention or an existing subscription keeps them.
@@ -162,8 +161,7 @@ type Pulsar struct {
 type PulsarHold struct {
 	// How long a message is held.
 	Time Duration `yaml:"time" default:"24h"`
-	// The most that each partition holds. The oldest messages are released first. The default does not limit a
-	// [snapshot that nobody has subscribed to](../guide/pulsar.md#retention).
+	// The most that each partition holds, [except for some snapshots](../guide/pulsar.md#retention).
 	Bytes Bytes `yaml:"bytes" default:"1GiB"`
 }
 
@@ -171,20 +169,20 @@ type PulsarHold struct {
 type PulsarTopics struct {
 	// Create missing topics.
 	Create *bool `yaml:"create" default:"true"`
-	// Partitions of a new topic. See [added partitions](../guide/kafka.md#topics).
+	// Partitions of a new topic.
 	Partitions int32 `yaml:"partitions" default:"1"`
 	// Give each topic a compaction threshold of 64 MiB, unless it has its own, and compact it before it fills a
 	// [backlog quota](../guide/pulsar.md#backlog-quotas). Needs `admin_url` and topic policies.
 	// Default: `false`; true with `mirror`.
 	Compact bool `yaml:"compact"`
-	// [Other partition counts for some topics](../guide/kafka.md#topic-groups). The first matching entry applies.
+	// [Other partition counts for some topics](../guide/kafka.md#topic-groups).
 	Groups []PulsarTopicGroup `yaml:"groups" json:",omitzero"`
 }
 
 // PulsarTopicGroup overrides [PulsarTopics] for the topics that it matches.
 type PulsarTopicGroup struct {
-	// Topic names, with `*` and `?` as wildcards. A name without `TENANT/NAMESPACE/` matches in every namespace. A pattern
-	// that begins with `!` excludes topics from the group.
+	// Topic names, with `*` and `?` as wildcards. A name without `TENANT/NAMESPACE/` matches in every namespace. A
+	// leading `!` excludes topics.
 	// Required.
 	Match []string `yaml:"match"`
 	// Partitions of a new topic.
@@ -194,7 +192,7 @@ type PulsarTopicGroup struct {
 
 // File writes JSON lines to a file, or to standard output for the path "-".
 type File struct {
-	// The file to append to, or `"-"` for standard output. A new file gets mode 0640; an existing one keeps its mode.
+	// The file to append to, or `"-"` for standard output. A new file gets mode 0640.
 	// Required.
 	Path string `yaml:"path" effect:"local"`
 	// Omit the topic, key and headers.

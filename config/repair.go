@@ -17,13 +17,13 @@ type AutoRepair struct {
 	MaxDeletes string `yaml:"max_deletes" default:"10%"`
 	// The share of the time in which comparisons may run.
 	Load string `yaml:"load" default:"10%"`
-	// The most temporary disk space for comparisons and indexes. See [Cost](../guide/mirrors.md#cost).
+	// The most [temporary disk space](../guide/mirrors.md#cost) for comparisons and indexes.
 	TempBytes Bytes `yaml:"temp_bytes" default:"8GiB"`
 	// Also republish rows whose values or columns an `ALTER TABLE` has changed.
 	// Default: `false`; true with `mirror`.
 	AfterAlter bool `yaml:"after_alter"`
-	// The keys of a [dropped or renamed table](../guide/mirrors.md#dropped-tables) wait for approval, or with `keep` stay in the
-	// topic.
+	// For the keys of a [dropped or renamed table](../guide/mirrors.md#dropped-tables): `ask` for approval, or `keep`
+	// them.
 	// Default: `ask`.
 	OnDrop string `yaml:"on_drop" enum:"ask,keep"` // "" means ask
 }

@@ -26,18 +26,18 @@ type ColumnRule struct {
 	Hash []string `yaml:"hash"`
 	// Maximum lengths in characters or bytes, such as `{bio: 100}`.
 	Truncate map[string]int `yaml:"truncate"`
-	// [Published names](../guide/rules.md#rename-or-compute-a-column), such as `{created: created_at}`.
+	// [Published names](../guide/rules.md#rename-or-compute-a-column).
 	Rename map[string]string `yaml:"rename" json:",omitzero"`
-	// [Columns to add or replace](../guide/rules.md#rename-or-compute-a-column), each with a CEL expression, such as `{cents: "int(total * 100)"}`.
+	// [Columns to add or replace](../guide/rules.md#rename-or-compute-a-column), each with a CEL expression.
 	Compute map[string]string `yaml:"compute" json:",omitzero"`
-	// Publish these computed or [generated columns](../guide/rules.md#generated-columns) as they are, although they read a
-	// hidden column. In an [added sink](../guide/rules.md#added-sinks), it also accepts columns that the other sinks hide.
+	// Publish these [generated](../guide/rules.md#generated-columns) or computed columns although they read a hidden
+	// one, or although [other sinks hide them](../guide/rules.md#added-sinks).
 	Keep []string `yaml:"keep" json:",omitzero"`
 	// Allow named columns, or [the table](../guide/rules.md#rules-that-match-no-table), to be missing. A misspelled name then
 	// protects nothing.
 	IfExists bool `yaml:"if_exists"`
-	// `false` releases the table from the rules of its other names and of the tables that it was copied from. With
-	// wildcards, it also covers future tables.
+	// `false` releases the table from [inherited rules](../guide/rules.md#renames-and-copies). With wildcards, it also
+	// covers future tables.
 	// Default: `true`.
 	Inherit *bool `yaml:"inherit" empty:"error"` // nil means true
 	// Keep the original values in message keys, as Debezium does.
@@ -48,7 +48,7 @@ type ColumnRule struct {
 	TruncateUTF16 bool `yaml:"truncate_utf16"`
 	// The HMAC key, or Debezium's salt. `hash` requires it, unless `hash_format` is `plain`.
 	HashSecret Secret `yaml:"hash_secret"`
-	// A file with `hash_secret`, read when the configuration is loaded.
+	// A file with `hash_secret`.
 	HashSecretFile string `yaml:"hash_secret_file" effect:"local"` // resolving moves its content to HashSecret
 	// How the secret and the value are combined. `plain` uses no secret, so anyone can test guesses against the
 	// hashes.
@@ -75,8 +75,8 @@ type ColumnSelection struct {
 	// Allow named columns, or [the table](../guide/rules.md#rules-that-match-no-table), to be missing. A misspelled name then
 	// protects nothing.
 	IfExists bool `yaml:"if_exists"`
-	// `false` releases the table from the rules of its other names and of the tables that it was copied from. With
-	// wildcards, it also covers future tables.
+	// `false` releases the table from [inherited rules](../guide/rules.md#renames-and-copies). With wildcards, it also
+	// covers future tables.
 	// Default: `true`.
 	Inherit *bool `yaml:"inherit" empty:"error"` // nil means true
 }
@@ -121,9 +121,8 @@ type PartitionRule struct {
 	Columns []string `yaml:"columns"`
 	// Used if the table has none of the columns, or all are NULL or empty.
 	Fallback string `yaml:"fallback" enum:"key,table,database"`
-	// The hash function. The default is that of Kafka's Java client. `collation` gives
-	// [equal keys](../guide/rules.md#keys-that-differ-only-in-case) one partition. `collation_if_text` does too, and keeps the
-	// default for keys without text.
+	// The hash function. `collation` gives [equal keys](../guide/rules.md#keys-that-differ-only-in-case) one partition.
+	// `collation_if_text` does too, and keeps the default for keys without text.
 	Hash string `yaml:"hash" enum:"murmur2,collation,collation_if_text,maxwell,maxwell_murmur3,canal,canal_no_database" default:"murmur2"`
 	// The partition for `by: fixed`.
 	// Default: `0`.
@@ -151,8 +150,8 @@ type FilterRule struct {
 	// Ignore a condition for [tables that never had its columns](../guide/rules.md#conditions), and allow the
 	// table to be missing. A misspelled name then filters nothing.
 	IfExists bool `yaml:"if_exists" json:",omitzero"`
-	// `false` releases the table from the filters of the tables that it was
-	// [copied or renamed from](../guide/rules.md#renames-and-copies). With wildcards, it also covers future tables.
+	// `false` releases the table from [inherited filters](../guide/rules.md#renames-and-copies). With wildcards, it
+	// also covers future tables.
 	// Default: `true`.
 	Inherit *bool `yaml:"inherit" json:",omitzero" empty:"error"`
 }

@@ -6,58 +6,57 @@ type Sink struct {
 	// Give the first its default, so that it keeps its position.
 	// Default: its kind: kafka, pulsar or file.
 	Name string `yaml:"name" effect:"messages"`
-	// Publish to [Kafka](#kafka).
+	// Where to publish. Set exactly one of [Kafka](#kafka), [Pulsar](#pulsar) and [file](#file).
 	Kafka *Kafka `yaml:"kafka"`
-	// Publish to [Pulsar](#pulsar).
+	// Where to publish. Set exactly one of [Kafka](#kafka), [Pulsar](#pulsar) and [file](#file).
 	Pulsar *Pulsar `yaml:"pulsar"`
-	// Write to a [file](#file).
+	// Where to publish. Set exactly one of [Kafka](#kafka), [Pulsar](#pulsar) and [file](#file).
 	File *File `yaml:"file"`
 	// The [message format](formats.md).
 	Codec string `yaml:"codec" enum:"canal-json,canal-protobuf,maxwell,debezium,flat,avro" default:"canal-json" effect:"rows"`
-	// Options of the canal-json codec.
+	// Options of the codec with this name.
 	CanalJSON CanalJSON `yaml:"canal_json" effect:"rows"`
-	// Options of the canal-protobuf codec.
+	// Options of the codec with this name.
 	CanalProtobuf CanalProtobuf `yaml:"canal_protobuf" effect:"rows"`
-	// See [Maxwell options](#maxwell-options).
+	// Options of the codec with this name.
 	Maxwell Maxwell `yaml:"maxwell" effect:"rows"`
-	// See [Debezium options](#debezium-options), which also apply to avro.
+	// Options of the codec with this name.
 	Debezium Debezium `yaml:"debezium" effect:"rows"`
-	// See [flat options](#flat-options).
+	// Options of the codec with this name.
 	Flat Flat `yaml:"flat" effect:"rows"`
-	// See [Avro options](#avro-options).
+	// Options of the codec with this name.
 	Avro Avro `yaml:"avro" effect:"rows"`
-	// Time zone of TIMESTAMP values. For debezium and avro, another zone needs `debezium.time_formats.timestamp`.
-	// DATETIME values are never converted. On a server outside UTC, a new sink [may need this key](formats.md#servers-outside-utc).
+	// [Time zone of TIMESTAMP values](formats.md#servers-outside-utc). For debezium and avro, another zone needs
+	// `debezium.time_formats.timestamp`.
 	TimeZone string `yaml:"time_zone" default:"UTC" effect:"rows"`
-	// Add the UTC offset to a TIMESTAMP in a key if it is in [a repeated hour](formats.md#the-repeated-hour). It does not apply to debezium and avro.
+	// Add the UTC offset to keys in [a repeated hour](formats.md#the-repeated-hour), except with debezium and avro.
 	// Default: true if `time_zone` has set its clocks back since 2000, and there is no `compatibility`.
 	KeyOffsets *bool `yaml:"key_offsets" effect:"rows" implied:"false" empty:"error"` // stays nil if omitted
 	// Template, which may also use `{destination}`. The default starts with `persistent://public/default/` on Pulsar,
 	// and includes `topic.prefix` for debezium and avro.
 	// Default: `{schema}.{table}`.
 	Topic string `yaml:"topic" effect:"rows"`
-	// Topic for DDL statements; may use `{destination}`. Statements with secrets are never published.
+	// Topic for [DDL statements](formats.md#ddl); may use `{destination}`.
 	// Default: off.
 	DDLTopic string `yaml:"ddl_topic" effect:"messages"`
 	// `captured` publishes statements on the sink's tables (by old or new name) or their databases, and statements
 	// that name no table or cannot be parsed. `all` publishes every statement.
 	DDL string `yaml:"ddl" enum:"captured,all" default:"captured" effect:"messages"`
-	// Include table definitions from the schema history: Maxwell's `def` and `old`, or Debezium's
-	// `tableChanges[].table`.
+	// Include table definitions: Maxwell's `def` and `old`, or Debezium's `tableChanges[].table`.
 	// Default: `false`; true for maxwell, debezium and avro with `ddl_topic`.
 	Definitions *bool `yaml:"ddl_definitions" effect:"rows"`
-	// `primary_key`; `table` for one key per table; or `none`. Messages without a row key are partitioned by table.
+	// `primary_key`; `table` for one key per table; or `none`.
 	Key string `yaml:"key" enum:"primary_key,table,none" default:"primary_key" effect:"rows"`
-	// Custom keys. The first matching entry applies.
+	// Custom keys for some tables.
 	KeyColumns []KeyColumns `yaml:"key_columns" effect:"rows"`
 	// For tables without a primary key. `unique` uses a unique NOT NULL key. `legacy` uses only a key that the binlog
 	// metadata names. `auto` means `unique` for a sink that has never published; other sinks keep their rule.
 	KeyRule string `yaml:"key_rule" enum:"auto,unique,legacy" default:"auto" effect:"rows"`
-	// `debezium` or `maxwell` reproduces that tool's [topic names and key bytes](../guide/migrating.md#keys-and-topics)
-	// exactly. `migrate` sets it. Changing it can move keys.
+	// Reproduce another tool's [topic names and key bytes](../guide/migrating.md#keys-and-topics). Changing it can move
+	// keys.
 	Compatibility string `yaml:"compatibility" enum:"none,debezium,maxwell" default:"none" effect:"rows"`
-	// [Name the table in each key](../guide/rules.md#tables-that-share-a-topic). Routes have their own setting. The default is
-	// false for maxwell and with `compatibility`. [Sinks that share a topic](../guide/rules.md#sinks-that-share-a-topic) need this key.
+	// [Name the table in each key](../guide/rules.md#tables-that-share-a-topic). Routes have their own setting. The
+	// default is false for maxwell and with `compatibility`.
 	// Default: true if `topic` can merge tables, and messages are flat or have tombstones.
 	UniqueKeys *bool `yaml:"unique_keys" effect:"rows" implied:"false" empty:"error"` // stays nil if omitted; see KeyRoute
 	// When an update changes the key, `split` publishes a delete and an insert. `update` publishes one message under
@@ -77,35 +76,32 @@ type Sink struct {
 	MaxMessage Bytes `yaml:"max_message_bytes" effect:"rows"`
 	// Topic template, required with `oversize: dead_letter`. Messages above this topic's own limit are split.
 	DeadLetter string `yaml:"dead_letter_topic" effect:"messages"`
-	// Message headers. `row` applies to row changes and `tables` to DDL. Snapshot rows have `snapshot` instead of
-	// `gtid`. Numbers are decimal text.
+	// [Message headers](formats.md#topics-keys-and-headers). Numbers are decimal text.
 	Headers *[]string `yaml:"headers" enum:"seq,gtid,row,destination,schema,table,op,position,commit_time,epoch,tables" default:"[seq, gtid, row, tables]" effect:"messages"`
 	// Table patterns that narrow the pipeline's `tables`.
 	// Default: all captured.
 	Tables []string `yaml:"tables" effect:"messages"`
-	// Encoders in addition to the publisher, which also encodes. With 0, the total is one per CPU, at most four. Order
-	// is always preserved.
+	// Encoders in addition to the publisher, which also encodes. With 0, the total is one per CPU, at most four.
 	// Default: `0`.
 	Workers int `yaml:"workers" effect:"tuning"`
 	// Limit on unacknowledged messages.
 	Window Bytes `yaml:"window" default:"8MiB" effect:"tuning"`
 
-	// [Column rules](../guide/rules.md#mask-a-column). All matching entries apply.
+	// [Column rules](../guide/rules.md#mask-a-column).
 	Columns []ColumnRule `yaml:"columns" effect:"rows"`
-	// [Topics for some tables](../guide/rules.md#choose-topics-and-partitions). The first matching entry applies.
+	// [Topics for some tables](../guide/rules.md#choose-topics-and-partitions).
 	Routes []Route `yaml:"routes" effect:"rows"`
-	// [Partitioning rules](../guide/rules.md#choose-topics-and-partitions). The first matching entry applies.
+	// [Partitioning rules](../guide/rules.md#choose-topics-and-partitions).
 	Partitioning []PartitionRule `yaml:"partitioning" effect:"rows"`
-	// [Row and operation filters](../guide/rules.md#filter-rows). All matching entries apply.
+	// [Row and operation filters](../guide/rules.md#filter-rows).
 	Filters []FilterRule `yaml:"filters" effect:"rows"`
-	// [Outbox tables](formats.md#outbox). The first matching entry applies.
+	// [Outbox tables](formats.md#outbox).
 	Outbox []Outbox `yaml:"outbox" effect:"messages"`
 
-	// [Constant headers](formats.md#extra-headers) for every message, as a map of names and values.
+	// [Constant headers](formats.md#extra-headers) for every message.
 	ExtraHeaders map[string]string `yaml:"extra_headers" effect:"messages"`
 
-	// Consumers merge [partial rows](formats.md#partial-rows). A `flat`, unwrapped or mirrored sink then publishes them,
-	// and a change log does not record them as drift.
+	// Publish [partial rows](formats.md#partial-rows), because consumers merge them.
 	AllowPartialRows bool `yaml:"allow_partial_rows" effect:"messages"`
 
 	// Let a first start publish its snapshot to [topics that have another tool's messages](../guide/failures.md#used-topics).
@@ -114,14 +110,13 @@ type Sink struct {
 	// [Repair the topics automatically](../guide/mirrors.md).
 	// Default: on with `mirror`.
 	AutoRepair *AutoRepair `yaml:"auto_repair" effect:"tuning" accepts:"bool" empty:"error"`
-	// `true` [keeps every selected row in its topic](../guide/mirrors.md), and changes [several defaults](../guide/mirrors.md#turn-on-a-mirror).
-	// `false` gives a change log. Under `start: snapshot`, a Kafka or Pulsar sink [needs this key](../guide/mirrors.md#snapshot-or-mirror).
+	// `true` gives a [mirror](../guide/mirrors.md), and `false` a change log. Under `start: snapshot`, a Kafka or
+	// Pulsar sink [must choose](../guide/mirrors.md#snapshot-or-mirror).
 	Mirror bool `yaml:"mirror" effect:"rows"` // for a change log under StartSnapshot, set DisableAutoRepair
-	// The time within which the [messages of a deleted row](../guide/erasure.md) leave a mirror's topic. `0` means no
-	// deadline.
+	// A mirror's [deadline for erasure](../guide/erasure.md); `0` means none.
 	// Default: seven days with `mirror`.
 	EraseWithin Duration `yaml:"erase_within" effect:"tuning"` // stays 0 if omitted; see ErasureDeadline
-	// [Heartbeats](formats.md#heartbeats) with a watermark, and the number of tables that are still loading.
+	// [Heartbeats](formats.md#heartbeats).
 	// Default: off.
 	Heartbeat *Heartbeat `yaml:"heartbeat" effect:"messages" accepts:"bool"`
 	// [Transaction metadata](formats.md#transaction-metadata).

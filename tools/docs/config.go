@@ -128,40 +128,86 @@ func configPage() (string, error) {
 	return renderPage("configuration", keys)
 }
 
-// Table lists the keys of the config struct that section names.
-func (keys configKeys) Table(section, prefix string) string {
-	return "| Key | Default | Description |\n|---|---|---|" + keys.rows(section, prefix)
+// row is a line of a table of keys.
+type row struct {
+	names       []string
+	fallback    string
+	description string
 }
 
-// rows includes nested sections, except those with their own table on the page.
-func (keys configKeys) rows(section, prefix string) string {
+// Table lists the keys of the config struct that section names. Keys with the same default and description share a row.
+func (keys configKeys) Table(section, prefix string) string {
+	var merged []row
+	for _, r := range keys.rows(section, prefix) {
+		same := func(other row) bool { return other.fallback == r.fallback && other.description == r.description }
+		if i := slices.IndexFunc(merged, same); i >= 0 {
+			merged[i].names = append(merged[i].names, r.names...)
+		} else {
+			merged = append(merged, r)
+		}
+	}
 	var out strings.Builder
+	out.WriteString("| Key | Default | Description |\n|---|---|---|")
+	for _, r := range merged {
+		fmt.Fprintf(&out, "\n| %s | %s | %s |", codes(r.names), r.fallback, r.description)
+	}
+	return out.String()
+}
+
+// rows includes nested sections, except those that the page lists elsewhere.
+func (keys configKeys) rows(section, prefix string) []row {
+	var rows []row
 	for _, k := range keys[section] {
 		text := k.description
 		if len(k.choices) > 0 && !strings.Contains(text, "`"+k.choices[0]+"`") {
 			text += " Values: " + codes(k.choices) + "."
 		}
-		fmt.Fprintf(&out, "\n| `%s` | %s | %s |", prefix+k.name, k.fallback, text)
-		if nested := elementType(k.typ).Name(); !strings.Contains(configTemplate, `.Table "`+nested+`"`) {
+		rows = append(rows, row{[]string{prefix + k.name}, k.fallback, text})
+		if nested := elementType(k.typ).Name(); !strings.Contains(configTemplate, ` "`+nested+`"`) {
 			separator := "."
 			if k.typ.Kind() == reflect.Slice {
 				separator = "[]."
 			}
-			out.WriteString(keys.rows(nested, prefix+k.name+separator))
+			rows = append(rows, keys.rows(nested, prefix+k.name+separator)...)
 		}
 	}
-	return out.String()
+	return rows
 }
 
-// RestartKeys lists the keys that a reload refuses, except those whose whole section it refuses.
+// Names lists the keys of a section without their descriptions.
+func (keys configKeys) Names(section string) string {
+	var names []string
+	for _, k := range keys[section] {
+		names = append(names, k.name)
+	}
+	return codes(names)
+}
+
+// RestartKeys lists the keys that a reload refuses.
 func (configKeys) RestartKeys() string {
-	index := configkey.NewIndex[config.Config]()
+	return withEffect(configkey.NewIndex[config.Config](), configkey.Restart)
+}
+
+// PipelineRowKeys lists the keys of a pipeline, without its sinks, that make a mirror compare its tables.
+func (configKeys) PipelineRowKeys() string {
+	index := configkey.NewIndex[config.Destination]()
+	maps.DeleteFunc(index, func(path string, _ configkey.Key) bool { return strings.HasPrefix(path, "sinks.") })
+	return withEffect(index, configkey.Rows)
+}
+
+// SinkRowKeys lists the keys of a sink that make a mirror compare its tables.
+func (configKeys) SinkRowKeys() string {
+	return withEffect(configkey.NewIndex[config.Sink](), configkey.Rows)
+}
+
+// withEffect lists the keys that have an effect, except those whose whole section has it.
+func withEffect(index configkey.Index, effect configkey.Effect) string {
 	var names []string
 	for _, path := range slices.Sorted(maps.Keys(index)) {
 		name := index[path].Tag.Get("yaml")
 		section := index[strings.TrimSuffix(path, "."+name)]
-		isInherited := path != name && section.Effect == configkey.Restart
-		if name != "-" && index[path].Effect == configkey.Restart && !isInherited {
+		isInherited := path != name && section.Effect == effect
+		if name != "-" && index[path].Effect == effect && !isInherited {
 			names = append(names, path)
 		}
 	}
