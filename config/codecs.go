@@ -24,17 +24,17 @@ type Maxwell struct {
 	CommitInfo *bool `yaml:"output_commit_info" default:"true"`
 	// Include `xoffset` on the other rows.
 	Xoffset *bool `yaml:"output_xoffset" default:"true"`
-	// Include `position`.
+	// Include this [optional field](formats.md#maxwell).
 	BinlogPosition bool `yaml:"output_binlog_position"`
-	// Include `gtid`.
+	// Include this [optional field](formats.md#maxwell).
 	GTIDPosition bool `yaml:"output_gtid_position"`
-	// Include `server_id`.
+	// Include this [optional field](formats.md#maxwell).
 	ServerID bool `yaml:"output_server_id"`
-	// Include `thread_id`.
+	// Include this [optional field](formats.md#maxwell).
 	ThreadID bool `yaml:"output_thread_id"`
-	// Include `primary_key`.
+	// Include this [optional field](formats.md#maxwell).
 	PrimaryKeys bool `yaml:"output_primary_keys"`
-	// Include `primary_key_columns`.
+	// Include this [optional field](formats.md#maxwell).
 	PrimaryKeyColumns bool `yaml:"output_primary_key_columns"`
 	// Write zero dates as null.
 	NullZeroDates bool `yaml:"output_null_zerodates"`

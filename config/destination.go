@@ -39,7 +39,7 @@ type Destination struct {
 	Snapshot Snapshot `yaml:"snapshot"`
 
 	// When the saved position is not in the binlog: `stop`, or apply the
-	// [recovery choice](../guide/failures.md#the-binlog-was-purged) `earliest`, `latest` or `snapshot`.
+	// [choice](../guide/failures.md#the-binlog-was-purged) `earliest`, `latest` or `snapshot`.
 	OnLostPosition string `yaml:"on_lost_position" enum:"stop,earliest,latest,snapshot" default:"stop" effect:"tuning"`
 	// When a change that may affect a captured table is logged as SQL: `stop`, or `skip` it, including the result of
 	// `CREATE TABLE ... SELECT`.
@@ -111,7 +111,7 @@ type Snapshot struct {
 	// Default: `1MiB`, or `512KiB` if `max_pending` is below 4MiB.
 	ChunkBytes Bytes `yaml:"chunk_bytes" effect:"tuning"`
 	// Limit on chunks kept in the state store until they are acknowledged. Above it, reading waits for the running
-	// sinks and clients; the others get the snapshot when they return.
+	// sinks and clients.
 	// Default: `64MiB`, or `256MiB` with `meta.file`.
 	MaxPending Bytes `yaml:"max_pending" effect:"tuning"`
 	// Concurrent queries, 1 to 32, each with one connection. With 1, rows arrive in table and key order.

@@ -53,8 +53,7 @@ type OutboxField struct {
 	Column string `yaml:"column"`
 	// `envelope` makes the value an object with `payload` and these fields. `partition` needs an integer column.
 	Placement string `yaml:"placement" enum:"header,envelope,partition" default:"header"`
-	// The name of the header or envelope field. Avoid the names of binlogmq's own headers: most are refused, and
-	// `origin_txn` and `repair` get a warning.
+	// The name of the header or envelope field. Avoid the names of binlogmq's own headers.
 	// Default: the column.
 	Name string `yaml:"name"`
 	// Allow the column to be missing.

@@ -24,8 +24,7 @@ type Kafka struct {
 	BatchBytes Bytes `yaml:"batch_bytes" default:"1000000" effect:"tuning"` // the default fits the request limit of Azure Event Hubs
 	// Unanswered Produce requests per broker, 1 to 5.
 	RequestsInFlight int `yaml:"requests_in_flight" default:"5" effect:"tuning"`
-	// Time that a broker may take for a request, from 10ms to 1h. Without any answer, a produce request is retried after
-	// 1.5 times as long.
+	// Time that a broker may take for a request, from 10ms to 1h.
 	RequestTimeout Duration `yaml:"request_timeout" default:"30s" effect:"tuning"`
 
 	// Transactional only. Minimum time between commits, except under load. The first row after a pause does not wait.
@@ -138,7 +137,7 @@ type Pulsar struct {
 	// Closes a topic's idle producer. Must be less than `deduplication_window`.
 	// Default: `1h`, at most half of `deduplication_window`.
 	IdleTimeout Duration `yaml:"idle_timeout" effect:"tuning"`
-	// Above this number, the longest-idle producers are closed early. Those with messages in flight stay open.
+	// Above this number, the longest-idle producers are closed early.
 	MaxProducers int `yaml:"max_producers" default:"5000" effect:"tuning"`
 	// The `TENANT/NAMESPACE` of the [marker topic](../guide/pulsar.md#topics). If the namespace of `topic` depends on
 	// the table, the default is `public/default`.

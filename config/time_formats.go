@@ -4,13 +4,13 @@ import "github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
 
 // TimeFormats has a Java date pattern for each type that the debezium and avro codecs write as text.
 type TimeFormats struct {
-	// Pattern for DATE, such as `yyyy-MM-dd`.
+	// The [pattern](formats.md#dates-as-text) for this type.
 	Date string `yaml:"date"`
-	// Pattern for TIME, such as `HH:mm:ss`.
+	// The [pattern](formats.md#dates-as-text) for this type.
 	Time string `yaml:"time"`
-	// Pattern for DATETIME.
+	// The [pattern](formats.md#dates-as-text) for this type.
 	Datetime string `yaml:"datetime"`
-	// Pattern for TIMESTAMP, in the sink's `time_zone`.
+	// The pattern for TIMESTAMP, in the sink's `time_zone`.
 	Timestamp string `yaml:"timestamp"`
 }
 
