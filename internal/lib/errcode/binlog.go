@@ -4,7 +4,7 @@ package errcode
 var (
 	BinlogStatementFormat = define("BINLOG_STATEMENT_FORMAT", NeverReadable,
 		"A session logged DML as a statement, which [may write a captured table](../guide/mysql.md#statement-format-sessions).",
-		"If the message has a `GRANT`, run it and retry. Otherwise set `binlog_format=ROW` in that client.")
+		"See [the fix](../guide/failures.md#statement-format-transaction).")
 	BinlogRollbackAmbiguous = define("BINLOG_ROLLBACK_AMBIGUOUS", NeverReadable,
 		"Rolled-back changes may have persisted, because their table is not known to be transactional.",
 		"Use InnoDB.")

@@ -8,7 +8,7 @@ var (
 		"A command failed for another reason, such as an I/O error.", "")
 	CLINotConfirmed = defineStandard("CLI_NOT_CONFIRMED", OnlyDelays,
 		"The prompt was not answered with `yes`. Nothing was changed.",
-		"Type `yes`, or pass `--yes`. A script needs the flag.")
+		"Type `yes`, or pass `--yes`.")
 	CLIRecipeUnfit = define("CLI_RECIPE_UNFIT", OnlyDelays,
 		"`recipe` cannot write a correct copy from this sink.",
 		"`init --for` writes a [sink that fits](../guide/consuming.md).")

@@ -26,8 +26,7 @@ var (
 	ConfigSecretFile = define("CONFIG_SECRET_FILE", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"A password, token or credentials file is unreadable, empty or malformed.", "")
 	ConfigOAuth = define("CONFIG_OAUTH_FAILED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"The OAuth server is unreachable or did not issue a token.",
-		"Check the `oauth` section.")
+		"The OAuth server is unreachable or did not issue a token.", "")
 	ConfigAWSCredentials = define("CONFIG_AWS_CREDENTIALS", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"No AWS region or credentials were found to sign an IAM token.",
 		"Set `aws_iam.region`, and provide credentials.")

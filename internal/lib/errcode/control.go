@@ -4,7 +4,7 @@ package errcode
 var (
 	AdminUnauthorized = defineStandard("ADMIN_UNAUTHORIZED", OnlyDelays,
 		"The request has no admin token, or the wrong one.",
-		"Send the header `Authorization: Bearer TOKEN`, or set `BINLOGMQ_ADMIN_TOKEN` for a command. Without that variable, commands take the token from the configuration.")
+		"Send the header `Authorization: Bearer TOKEN`, or set `BINLOGMQ_ADMIN_TOKEN` for a command.")
 	AdminTokenRequired = define("ADMIN_TOKEN_REQUIRED", OnlyDelays,
 		"The admin listener has no token, so it serves only probes and metrics.",
 		"Set `admin.token_file`, and restart.")
@@ -13,7 +13,7 @@ var (
 		"Remove `admin.read_only`, and restart.")
 	ControlRestartRequired = defineStandard("CONTROL_RESTART_REQUIRED", OnlyDelays,
 		"A reload would change a setting that only a restart can apply. Nothing was changed.",
-		"Restart binlogmq, or revert that change. The message names the keys.")
+		"Restart binlogmq, or revert that change.")
 	ControlCheckFailed = define("CONTROL_CHECK_FAILED", OnlyDelays,
 		"A source or broker rejected the settings of a reload, or is unreachable. Nothing was changed.",
 		"If the problem is temporary, use `binlogmq reload --force`.")
@@ -29,6 +29,6 @@ var (
 		"The process at `admin.listen` belongs to another deployment.",
 		"Pass that process's configuration with `-c`, or give this one another `admin.listen`.")
 	ControlConfigOutdated = defineStandard("CONTROL_CONFIG_OUTDATED", KindExternal|OnlyDelays|ConcernsNode|Temporary,
-		"This node's file is [outdated](../guide/deployment.md#outdated-nodes). Taking over would undo a change, such as a new mask.",
+		"This node's file is [outdated](../guide/deployment.md#outdated-nodes).",
 		"Update its configuration file; to return to the older settings, run: `binlogmq reload --force`.")
 )

@@ -24,7 +24,7 @@ var (
 		"The output settings changed after an unclean shutdown, and the unacknowledged messages cannot be reproduced.", "")
 	EngineReplayIncomplete = defineStandard("ENGINE_REPLAY_INCOMPLETE", KindEpoch,
 		"The replay with the previous output settings ended before the broker confirmed everything.",
-		"Check the broker. Then run `binlogmq recover --choice retry`. The replay resumes.")
+		"Check the broker. Then run `binlogmq recover --choice retry`.")
 	EngineTopicShared = define("ENGINE_TOPIC_SHARED", OnlyDelays,
 		"Two Pulsar sinks have the same topic template.",
 		"Give each its own.")

@@ -10,10 +10,10 @@ var (
 		"Give each sink its own file.")
 	FileForeignContent = defineStandard("FILE_FOREIGN_CONTENT", OnlyDelays|ConcernsNode,
 		"The file ends with an incomplete line that binlogmq did not write.",
-		"Move the file away, or end that line. A newline is enough.")
+		"Move the file away, or end that line.")
 	FileWriteFailed = defineStandard("FILE_WRITE_FAILED", OnlyDelays|ConcernsNode,
 		"Writing or syncing the output failed. The sink retries.",
-		"Check the disk and its free space. A quota can also be the cause.")
+		"Check the disk and its free space.")
 	FileNoReader = defineStandard("FILE_NO_READER", OnlyDelays|ConcernsNode,
 		"The named pipe has no reader. A running sink retries.",
 		"Start the reader.")

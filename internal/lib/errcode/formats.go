@@ -9,6 +9,6 @@ var (
 		"The schema registry does not answer. The sink retries.",
 		"Check `avro.registry`.")
 	SinkRegistryDenied = defineStandard("SINK_REGISTRY_DENIED", OnlyDelays|ConcernsNode,
-		"The schema registry rejects the credentials or denies access to a subject. The sink waits and retries.",
-		"Check the credentials in `avro.registry` and their permissions. The sink needs read and write access to the subject.")
+		"The schema registry rejects the credentials or denies access to a subject. The sink retries.",
+		"Check the credentials in `avro.registry` and their permissions. The sink must read and write the subject.")
 )

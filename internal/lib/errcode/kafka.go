@@ -38,7 +38,7 @@ var (
 		"See [SINK_MESSAGE_TOO_LARGE](#sink_message_too_large), and raise the consumers' fetch limits too.")
 	KafkaProduceRejected = defineStandard("KAFKA_PRODUCE_REJECTED", OnlyDelays,
 		"The broker rejected a batch. binlogmq keeps retrying.",
-		"If this persists, check the broker's log. The message names the Kafka error.")
+		"If this persists, check the broker's log.")
 	KafkaReplicasUnavailable = define("KAFKA_REPLICAS_UNAVAILABLE", OnlyDelays,
 		"A partition lacks a leader or in-sync replicas, or a new topic waits for brokers.",
 		"Start the missing brokers and controllers.")
@@ -72,6 +72,6 @@ var (
 		"The cursor topic was deleted, or the cluster lost a confirmed commit.",
 		"After a reset, a [rewind](../guide/operating.md#replay-the-last-hour) or a snapshot publishes the lost rows again.")
 	KafkaTransactionHanging = define("KAFKA_TRANSACTION_HANGING", KindExternal|OnlyDelays|ConcernsNode,
-		"An open transaction blocks `read_committed` consumers. Kafka 4.3 and 4.4 can lose a commit marker while a partition has no leader.",
-		"Use `kafka-transactions.sh find-hanging`, then `abort`. Aborting drops confirmed rows, so [rewind](../guide/operating.md#replay-the-last-hour) the sink afterwards. Replication factor 3 with `min.insync.replicas=2` prevents this.")
+		"An open transaction blocks `read_committed` consumers. Kafka 4.3 and 4.4 can lose a commit marker.",
+		"Use `kafka-transactions.sh find-hanging`, then `abort`. Aborting drops confirmed rows, so [rewind](../guide/operating.md#replay-the-last-hour) the sink afterwards. You can [prevent this](configuration.md#kafka).")
 )

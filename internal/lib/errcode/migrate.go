@@ -7,5 +7,5 @@ var (
 		"Add missing options with `--set`.")
 	MigrateUnsupported = define("MIGRATE_UNSUPPORTED", OnlyDelays,
 		"An option has no equivalent, so messages could differ from the original's.",
-		"Replace the option with `--set`, or, unless it hides tables or columns, accept the difference with `--ignore`.")
+		"[Replace or ignore it](../guide/migrating.md#translate-the-configuration).")
 )

@@ -39,7 +39,7 @@ var (
 		"If it has yet to be [renamed](../guide/rules.md#renamed-columns), retry afterwards.")
 	SinkFullImageRequired = define("SINK_FULL_IMAGE_REQUIRED", KindExternal|OnlyDelays|Temporary,
 		"A `flat`, unwrapped or mirrored sink needs whole rows.",
-		"Set `binlog_row_image=FULL`, and reconnect the clients that write. If consumers merge [partial rows](formats.md#partial-rows), set `allow_partial_rows: true` instead.")
+		"Set `binlog_row_image=FULL`, and reconnect the clients that write. Or [allow partial rows](formats.md#partial-rows).")
 	SinkRowImageIncomplete = define("SINK_ROW_IMAGE_INCOMPLETE", NeedsEdit|OnlyDelays,
 		"A row was logged, or saved by a snapshot under earlier rules, without a column that its message or key needs.",
 		"Set `binlog_row_image=FULL` for future rows. Exclude a generated column that MariaDB 11.8 leaves out.")

@@ -56,7 +56,7 @@ var (
 		"If they are written there, list them in `source.local_tables`. Otherwise read from the primary, or restore them without the filter. Then take a snapshot.")
 	SourceAwaitingPrimary = define("SOURCE_AWAITING_PRIMARY", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The semi-synchronous primary is lost, so binlogmq [waits for a writable server](../guide/failover.md#after-a-semi-synchronous-primary).",
-		"Promote a replica, and list it in `source.address`. To read a replica, which may have uncommitted transactions, run `binlogmq recover --choice continue`.")
+		"Promote a replica, and list it in `source.address`.")
 	SourceCommitPending = define("SOURCE_COMMIT_PENDING", KindExternal|OnlyDelays|ConcernsNode|Temporary,
 		"The source has logged transactions that it has not [committed](../guide/failover.md#waiting-for-commits).",
 		"Bring back a semi-synchronous replica, or promote one. On a replica without GTIDs, wait.")

@@ -23,8 +23,7 @@ var (
 		"Canal left a saved position for this client in ZooKeeper, and binlogmq has none.",
 		"Run `binlogmq cursor import-canal`, or delete the named node to start as a new client.")
 	StatePredecessor = define("STATE_PREDECESSOR", KindNoCursor,
-		"The pipeline or `deployment` seems to be [renamed](../guide/failures.md#renamed-pipelines).",
-		"Restore the names, or choose `take-over`. For a separate pipeline, choose `start-new`.")
+		"The pipeline or `deployment` seems to be [renamed](../guide/failures.md#renamed-pipelines).", "")
 	StateRolledBack = defineStandard("STATE_ROLLED_BACK", KindEpoch,
 		"The state database has lost committed writes, after a lossy failover or a restore.",
 		"Point `meta.mysql` at the newest state.")

@@ -16,7 +16,7 @@ var (
 		"Use the file that binlogmq runs with, or apply this one with: `binlogmq reload`.")
 	VerifyTopicUnreadable = defineStandard("VERIFY_TOPIC_UNREADABLE", OnlyDelays,
 		"`verify` cannot read a topic or the schemas of its messages.",
-		"Check the connection, and the sink's permission to read. That is READ in Kafka and `consume` in Pulsar. Any schema registry must be reachable too.")
+		"Check the connection, and the sink's permission to read. Any schema registry must be reachable too.")
 	VerifyTempFile = defineStandard("VERIFY_TEMP_FILE", OnlyDelays,
 		"`verify` cannot write or read its temporary files.",
 		"Set `TMPDIR` to a writable directory with free space.")
