@@ -10,7 +10,6 @@
 //
 // The quick tier upgrades from the last release, and TestUpgrade also from the first. The
 // tests can save a release's state for package fixtures, which checks the others without servers.
-// docs/internals/testing.md says how to add a release.
 //
 // The last release's keys, documented commands and flags, routes and metrics must still exist, and
 // a program with its documented Go names must compile. TestBehavior compares messages in every
@@ -19,4 +18,20 @@
 // In a live upgrade, the files that init wrote must resume without an edit, a new epoch or a
 // comparison. The full tier upgrades from each release, and also kills the upgrade at each step of
 // splitting a large state. The tests need the git history.
+//
+// # Adding a release
+//
+// Do this right after the release, before other changes. The fixture tests must still compile
+// with its source.
+//
+//  1. Append its commit to releases.txt, and make it the Baseline of test/bench/verdict.
+//  2. Remove the entries of testdata/differences.yaml.
+//  3. Add the Go names that its user docs introduce to testdata/documented.
+//  4. For each of its new formats in docs/internals/formats.md, add a TestUpgrade... that calls
+//     requireWritten. A new kind of document also needs a fixtures_test.go in its package.
+//  5. Run test/fixtures/testdata/make.sh, and commit the new directory. The release's binary
+//     writes the fixtures, and its source records the expected results.
+//
+// Never write a fixture again. If you must add one, build the old release with the Go version of
+// its go.mod, because JSON and compressed bytes depend on that version.
 package release
