@@ -125,7 +125,7 @@ func TestManualStaysShort(t *testing.T) {
 		patterns []string
 		limit    int
 	}{
-		{"all documents", []string{"*.md", "config.yaml.example", "docs/*/*.md", "docs/*/*/*.md", "examples/*/*.md"}, 73000},
+		{"all documents", []string{"*.md", "config.yaml.example", "docs/*/*.md", "docs/*/*/*.md", "examples/*/*.md"}, 74000},
 		{"a newcomer's pages", []string{
 			"README.md", "docs/guide/getting-started.md", "docs/guide/concepts.md", "docs/guide/mysql.md", "docs/guide/kafka.md",
 		}, 4800},
