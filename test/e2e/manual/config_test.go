@@ -49,7 +49,7 @@ func (r *reader) edited(block string) string {
 	keys, _ := content.(section)
 	items, _ := content.([]any)
 	switch place, _, _ := strings.Cut(block, "\n"); place {
-	case "# at the end of the destinations":
+	case "# at the end of the pipelines":
 		file["destinations"] = append(file["destinations"].([]any), items...)
 	case "# at the end of the sinks":
 		destination["sinks"] = append(destination["sinks"].([]any), items...)
@@ -57,7 +57,7 @@ func (r *reader) edited(block string) string {
 		file = keys
 	case "# at the top level":
 		maps.Copy(file, keys)
-	case "# in the destination":
+	case "# in the pipeline":
 		maps.Copy(destination, keys)
 	case "# in the sink":
 		maps.Copy(destination["sinks"].([]any)[0].(section), keys)

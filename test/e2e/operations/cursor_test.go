@@ -74,7 +74,7 @@ func TestCursorCommands(t *testing.T) {
 
 	// It asks first.
 	r = cursor(1, "no\n", "set", "--at", "earliest")
-	holds(t, "the question", r.out, s.name+"/sink-out", "old position", "new position", "REPEATS", "new epoch", "Type yes")
+	holds(t, "the question", r.out, s.name+"/sink-out", "old position", "new position", "REPEATS", "new sequence numbers", "Type yes")
 	holds(t, "the refusal", r.errs, "nothing was changed")
 	if show() != text {
 		t.Error("the cursor moved although it was not to")
