@@ -104,7 +104,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 		b := testBridge(t, nil)
 		s := newSession(b)
 		type pending struct {
-			m     *sink.Message
+			m     sink.Ref
 			model *modelBatch
 			key   [2]int
 		}
@@ -135,7 +135,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 						sl := takeSlab(true)
 						k := 1 + rng.IntN(4)
 						for i := range k {
-							sl.Messages = append(sl.Messages, sink.Message{Sequence: int64(i), Owner: sl})
+							sl.Append(&sink.Message{Sequence: int64(i)})
 						}
 						sl.task = c
 						sl.left.Store(int64(k))
@@ -144,7 +144,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 						for i := range k {
 							key := [2]int{n, i}
 							mb.open[key] = true
-							live = append(live, pending{&sl.Messages[i], mb, key})
+							live = append(live, pending{sl.At(i), mb, key})
 						}
 						n++
 					}
@@ -202,18 +202,16 @@ func TestSecondCompletionPanics(t *testing.T) {
 	c := s.task(s.tracker.begin(1, 1, 1))
 	sl := takeSlab(true) // it ends in a pool, where other tests find it
 	sl.task = c
-	sl.Messages = make([]sink.Message, 2)
-	for i := range sl.Messages {
-		sl.Messages[i].Owner = sl
-	}
+	sl.Append(new(sink.Message))
+	sl.Append(new(sink.Message))
 	sl.left.Store(2)
 	c.left.Add(1)
 	s.outstanding.Add(1)
-	sl.Messages[0].Done(nil)
-	panics("message", func() { sl.Messages[0].Done(nil) })
+	sl.At(0).Done(nil)
+	panics("message", func() { sl.At(0).Done(nil) })
 	other := &slab{task: c}
 	panics("slab", func() { other.drop(1) })
 	c.drop()
-	sl.Messages[1].Done(nil)
+	sl.At(1).Done(nil)
 	panics("chunk", func() { s.taskDone(0, true) })
 }

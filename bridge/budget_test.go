@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/store"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
@@ -37,7 +38,8 @@ type stalledSink struct {
 	most int
 }
 
-func (s *stalledSink) Publish(_ context.Context, msgs []sink.Message) (int, error) {
+func (s *stalledSink) Publish(_ context.Context, slab *sink.Slab) (int, error) {
+	msgs := sinktest.Unpack(slab)
 	for i := range msgs {
 		s.held = append(s.held, &msgs[i])
 	}
@@ -47,7 +49,7 @@ func (s *stalledSink) Publish(_ context.Context, msgs []sink.Message) (int, erro
 
 func (s *stalledSink) Reset(context.Context) error {
 	for _, m := range s.held {
-		m.Done(sink.ErrReset)
+		m.Owner.MessageDone(m, sink.ErrReset)
 	}
 	s.held = nil
 	return nil

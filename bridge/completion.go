@@ -25,18 +25,7 @@ type slab struct {
 }
 
 // Slabs are kept in two sizes, so that a single row does not hold the memory of a thousand.
-var (
-	smallSlabs = sync.Pool{New: func() any { return newSlab(false) }}
-	largeSlabs = sync.Pool{New: func() any { return newSlab(true) }}
-)
-
-func newSlab(large bool) *slab {
-	s := new(slab)
-	if s.Owner = s; large {
-		s.Preallocate()
-	}
-	return s
-}
+var smallSlabs, largeSlabs sync.Pool
 
 const (
 	smallRaw  = 2 << 10  // tasks up to this size get a small slab
@@ -44,14 +33,14 @@ const (
 	largeSlab = 2 << 20  // maximum memory of any reused slab
 )
 
-// MessageDone records the outcome of one message. It neither blocks nor calls
+// runDone records the outcome of some messages. It neither blocks nor calls
 // the sink.
-func (s *slab) MessageDone(m *sink.Message, err error) {
+func (s *slab) runDone(run sink.Run, err error) {
 	if err != nil {
 		s.failed.Store(true)
-		s.task.session.messageFailed(m, err)
+		s.task.session.messageFailed(run.First, err)
 	}
-	s.drop(1)
+	s.drop(int64(run.Len))
 }
 
 // drop releases n messages that are done or that the sink never accepted.
@@ -70,7 +59,14 @@ func takeSlab(small bool) *slab {
 	if small {
 		pool = &smallSlabs
 	}
-	s := pool.Get().(*slab)
+	s, ok := pool.Get().(*slab)
+	if !ok {
+		s = new(slab)
+		s.OnDone = s.runDone
+		if !small {
+			s.Preallocate()
+		}
+	}
 	s.small = small
 	s.Reset()
 	return s
@@ -115,8 +111,8 @@ func (c *task) slabDone(s *slab) {
 	if s.failed.Load() {
 		c.failed.Store(true)
 	} else {
-		se.b.stats.messages.Add(int64(len(s.Messages)))
-		se.b.stats.bytes.Add(s.Payload)
+		se.b.stats.messages.Add(int64(s.Len()))
+		se.b.stats.bytes.Add(s.Payload())
 	}
 	s.recycle()
 	se.encoded.Add(-size)

@@ -17,7 +17,7 @@
 //     batch, so that the saved state matches the cursor.
 //   - Sub-index: the number that distinguishes the messages of one change.
 //   - Task: consecutive events of one batch, which one goroutine encodes.
-//   - Slab: messages of one task that share a buffer, and are published in one call.
+//   - Slab: messages of one task that are published in one call; see sink.Slab.
 //   - Batch tracker: the list of unacknowledged batches, which counts the unfinished tasks of each.
 //   - Change ID: the change that a published message's headers identify.
 //

@@ -30,32 +30,33 @@ const maxKeyGaps = 2048
 
 // mustSend reports whether reconciliation sends m, which the topic may already
 // hold. Messages must be passed in binlog order.
-func (rc *reconciler) mustSend(m *sink.Message, published, truncate bool) (send bool) {
+func (rc *reconciler) mustSend(m sink.Ref, published, truncate bool) (send bool) {
 	rc.saved.updateFields(func(st *State) (changed bool) {
 		send, changed = st.Reconciling.mustSend(m, published, truncate)
 		return changed
 	})
 	if send && published {
 		rc.gapWarning.Do(func() {
-			rc.o.Logger.Warn("filled a gap; republishing later changes to keep key order", "topic", m.Topic)
+			rc.o.Logger.Warn("filled a gap; republishing later changes to keep key order", "topic", m.Topic())
 		})
 	}
 	return send
 }
 
 // mustSend also reports whether it recorded a gap. r may be nil.
-func (r *Reconcile) mustSend(m *sink.Message, published, truncate bool) (send, recorded bool) {
+func (r *Reconcile) mustSend(m sink.Ref, published, truncate bool) (send, recorded bool) {
 	if r == nil || !r.KeepOrder {
 		return !published, false
 	}
-	position := m.Sequence*(encode.MaxSubIndex+1) + int64(m.SubIndex)
+	info := m.Info()
+	position := info.Sequence*(encode.MaxSubIndex+1) + int64(info.SubIndex)
 	afterGap := func(scope uint64) bool {
 		first, ok := r.Gaps[scope]
 		return ok && first < position
 	}
-	key := hash(keyScope+m.Topic, m.Key)
-	partition := hash(partitionScope+m.Topic, binary.BigEndian.AppendUint32(nil, uint32(m.Partition)))
-	truncated, anyKey := hash(truncateScope+m.Topic, nil), hash(anyScope+m.Topic, nil)
+	key := hash(keyScope+m.Topic(), m.Key())
+	partition := hash(partitionScope+m.Topic(), binary.BigEndian.AppendUint32(nil, uint32(info.Partition)))
+	truncated, anyKey := hash(truncateScope+m.Topic(), nil), hash(anyScope+m.Topic(), nil)
 	if published && !afterGap(key) && !afterGap(partition) && !afterGap(truncated) && !(truncate && afterGap(anyKey)) {
 		return false, false
 	}

@@ -73,7 +73,7 @@ func TestGapScopes(t *testing.T) {
 		expect := func(want bool, key string, partition int32, published, truncate bool) {
 			t.Helper()
 			sequence++
-			if got := b.reconciler.mustSend(&sink.Message{Topic: "t", Partition: partition, Key: []byte(key), Sequence: sequence}, published, truncate); got != want {
+			if got := b.reconciler.mustSend(sink.NewSlab(sink.Message{Topic: "t", Partition: partition, Key: []byte(key), Sequence: sequence}).At(0), published, truncate); got != want {
 				t.Errorf("message %d, key %q: sent %t, want %t", sequence, key, got, want)
 			}
 		}

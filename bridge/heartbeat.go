@@ -109,9 +109,9 @@ func (h *heartbeater) send(ctx context.Context) error {
 	}
 }
 
-func (h *heartbeater) publish(ctx context.Context, msgs []sink.Message) (err error) {
+func (h *heartbeater) publish(ctx context.Context, slab *sink.Slab) (err error) {
 	if h.Open == nil {
-		_, err = h.session.publishToSink(ctx, msgs)
+		_, err = h.session.publishToSink(ctx, slab)
 		return err
 	}
 	if h.producer == nil {
@@ -120,15 +120,15 @@ func (h *heartbeater) publish(ctx context.Context, msgs []sink.Message) (err err
 			return err
 		}
 		h.producer = producer
-		if _, err := producer.Partitions(ctx, msgs[0].Topic); err != nil {
+		if _, err := producer.Partitions(ctx, h.writer.Topic()); err != nil {
 			return err
 		}
 	}
-	_, err = h.producer.Publish(ctx, msgs)
+	_, err = h.producer.Publish(ctx, slab)
 	return err
 }
 
-func (h *heartbeater) message(ctx context.Context, cursor *event.Cursor, owner sink.Owner) []sink.Message {
+func (h *heartbeater) message(ctx context.Context, cursor *event.Cursor, owner sink.Owner) *sink.Slab {
 	b, now := h.session.b, time.Now().UnixMilli()
 	headers := []sink.Header{
 		{Name: "destination", Value: []byte(b.o.Destination)},
@@ -153,9 +153,9 @@ func (h *heartbeater) message(ctx context.Context, cursor *event.Cursor, owner s
 		}
 	}
 	h.sequence = max(h.sequence+1, now) // Pulsar drops a message unless its sequence is higher
-	msgs := []sink.Message{{Sequence: h.sequence, Headers: headers, Owner: owner}}
-	h.writer.Fill(&msgs[0], now)
-	return msgs
+	m := sink.Message{Sequence: h.sequence, Headers: headers, Owner: owner}
+	h.writer.Fill(&m, now)
+	return sink.NewSlab(m)
 }
 
 func (h *heartbeater) close() {

@@ -19,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 )
 
@@ -446,7 +447,8 @@ func (s *faultSink) Partitions(ctx context.Context, topic string) (int32, error)
 
 func (s *faultSink) Check(context.Context, ...string) []sink.Finding { return nil }
 
-func (s *faultSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *faultSink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
+	msgs := sinktest.Unpack(slab)
 	stop := context.AfterFunc(ctx, func() { s.mu.Lock(); s.cond.Broadcast(); s.mu.Unlock() })
 	defer stop()
 	s.mu.Lock()
@@ -505,7 +507,7 @@ func (s *faultSink) confirm(i int) {
 func (s *faultSink) done(m *sink.Message, err error) {
 	s.busy++
 	s.mu.Unlock()
-	m.Done(err)
+	m.Owner.MessageDone(m, err)
 	s.mu.Lock()
 	s.busy--
 }
@@ -636,10 +638,10 @@ type nullSink struct{ parts int32 }
 
 func (nullSink) Check(context.Context, ...string) []sink.Finding     { return nil }
 func (n nullSink) Partitions(context.Context, string) (int32, error) { return n.parts, nil }
-func (nullSink) Publish(_ context.Context, msgs []sink.Message) (int, error) {
-	n := len(msgs)
-	for i := range msgs[:n] {
-		msgs[i].Done(nil)
+func (nullSink) Publish(_ context.Context, slab *sink.Slab) (int, error) {
+	n := slab.Len()
+	for i := range n {
+		slab.At(i).Done(nil)
 	}
 	return n, nil
 }

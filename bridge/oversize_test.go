@@ -46,11 +46,12 @@ func (s *limitSink) MessageLimit(context.Context, string) (int, error) {
 	return int(s.limit.Load()), nil
 }
 
-func (s *limitSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *limitSink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
+	msgs := sinktest.Unpack(slab)
 	s.publish.Add(1)
 	for i := range msgs {
 		if large := s.large.Load(); large > 0 && int64(msgs[i].Framed()) > large {
-			n, err := s.faultSink.Publish(ctx, msgs[:i])
+			n, err := s.faultSink.Publish(ctx, sink.NewSlab(msgs[:i]...))
 			if err != nil {
 				return n, err
 			}
@@ -60,7 +61,7 @@ func (s *limitSink) Publish(ctx context.Context, msgs []sink.Message) (int, erro
 			return i, err
 		}
 	}
-	return s.faultSink.Publish(ctx, msgs)
+	return s.faultSink.Publish(ctx, slab)
 }
 
 // oversize are options of a bridge whose limit is so many bytes.
@@ -289,12 +290,13 @@ type lateSink struct {
 	large int
 }
 
-func (s *lateSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *lateSink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
+	msgs := sinktest.Unpack(slab)
 	for i := range msgs {
 		if msgs[i].Framed() <= s.large {
 			continue
 		}
-		n, err := s.countSink.Publish(ctx, msgs[:i])
+		n, err := s.countSink.Publish(ctx, sink.NewSlab(msgs[:i]...))
 		if err == nil {
 			err = s.Flush(ctx)
 		}
@@ -302,7 +304,7 @@ func (s *lateSink) Publish(ctx context.Context, msgs []sink.Message) (int, error
 			return n, err
 		}
 		s.set(func() { s.stalled = true })
-		n, err = s.countSink.Publish(ctx, msgs[i:])
+		n, err = s.countSink.Publish(ctx, sink.NewSlab(msgs[i:]...))
 		s.set(func() {
 			s.stalled = false
 			s.failed = sink.TooLarge(&msgs[i], errors.New("the broker takes no such message"))
@@ -314,7 +316,7 @@ func (s *lateSink) Publish(ctx context.Context, msgs []sink.Message) (int, error
 		})
 		return i + n, err
 	}
-	return s.countSink.Publish(ctx, msgs)
+	return s.countSink.Publish(ctx, slab)
 }
 
 // TestRefusedCountsNothingI2: after a rejected message, the saved state counts only stored messages,

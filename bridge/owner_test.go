@@ -23,11 +23,11 @@ type ownedSink struct {
 	late *atomic.Int64
 }
 
-func (s ownedSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s ownedSink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
 	if s.lost.Load() && s.late.Add(1) > 1 {
 		s.t.Error("messages are sent after the lease was lost")
 	}
-	return s.faultSink.Publish(ctx, msgs)
+	return s.faultSink.Publish(ctx, slab)
 }
 
 func (s ownedSink) Flush(ctx context.Context) error {
@@ -97,9 +97,9 @@ type leaseLosingSink struct {
 	calls atomic.Int64
 }
 
-func (s *leaseLosingSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *leaseLosingSink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
 	s.calls.Add(1)
-	return s.stalledSink.Publish(ctx, msgs)
+	return s.stalledSink.Publish(ctx, slab)
 }
 
 // With a stalled broker there is no acknowledgement, so only the check before

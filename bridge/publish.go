@@ -143,7 +143,7 @@ func (s *session) mark(ticket int64) {
 // send publishes one slab. Once the sink accepts all of its messages, the slab
 // may be recycled at any time.
 func (s *session) send(ctx context.Context, c *task, sl *slab) error {
-	n := len(sl.Messages)
+	n := sl.Len()
 	s.b.stats.rows.Add(sl.Rows)
 	sl.task = c
 	sl.left.Store(int64(n))
@@ -159,10 +159,10 @@ func (s *session) send(ctx context.Context, c *task, sl *slab) error {
 		}
 		if n > 0 {
 			s.sent.Store(true)
-			s.b.replay.farthest = max(s.b.replay.farthest, sl.Messages[n-1].Sequence-s.offset)
+			s.b.replay.farthest = max(s.b.replay.farthest, sl.At(n-1).Info().Sequence-s.offset)
 		}
 		started := c.trace.now()
-		accepted, err = s.publishToSink(ctx, sl.Messages)
+		accepted, err = s.publishToSink(ctx, &sl.Slab.Slab)
 		c.trace.published(started, accepted)
 	}
 	if accepted < n {
@@ -179,8 +179,8 @@ func (s *session) send(ctx context.Context, c *task, sl *slab) error {
 	return nil
 }
 
-func (s *session) publishToSink(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *session) publishToSink(ctx context.Context, slab *sink.Slab) (int, error) {
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
-	return s.b.o.Sink.Publish(ctx, msgs)
+	return s.b.o.Sink.Publish(ctx, slab)
 }

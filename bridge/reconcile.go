@@ -142,12 +142,12 @@ type reconciledTopic struct {
 }
 
 // Skip implements encode.Published.
-func (t reconciledTopic) Skip(m *sink.Message, txn *event.Txn, row int64) bool {
+func (t reconciledTopic) Skip(m sink.Ref, txn *event.Txn, row int64) bool {
 	// A message after all that the topic holds fills no gap.
 	if t.present.empty() || t.reconciler.sequential.Load() && !t.present.reach(idOf(txn), row) {
 		return false
 	}
-	sub, truncate := m.SubIndex, row == encode.TruncateRow
+	sub, truncate := m.Info().SubIndex, row == encode.TruncateRow
 	if truncate {
 		sub = 0 // see parseChangeID
 	}

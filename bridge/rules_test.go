@@ -141,8 +141,8 @@ func TestWithheldRowsStayWithheldAfterAnotherCrash(t *testing.T) {
 		}
 		var keys []string
 		x := &taskEncoder{writer: s.encoding.NewWriter(t.Context()), yield: func(sl *slab) bool {
-			for i := range sl.Messages {
-				keys = append(keys, string(sl.Messages[i].Key))
+			for i := range sl.Len() {
+				keys = append(keys, string(sl.At(i).Key()))
 			}
 			return true
 		}}

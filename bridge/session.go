@@ -103,7 +103,7 @@ func (s *session) fail(err error) {
 }
 
 // messageFailed fails the session, because one failed message fails its batch.
-func (s *session) messageFailed(m *sink.Message, err error) {
+func (s *session) messageFailed(m sink.Ref, err error) {
 	s.lost.Store(true)
 	s.noteRejection(err)
 	select {
@@ -111,7 +111,8 @@ func (s *session) messageFailed(m *sink.Message, err error) {
 		return
 	default:
 	}
-	s.fail(fmt.Errorf("message %d.%d to topic %s, partition %d: %w", m.Sequence, m.SubIndex, m.Topic, m.Partition, err))
+	r := m.Info()
+	s.fail(fmt.Errorf("message %d.%d to topic %s, partition %d: %w", r.Sequence, r.SubIndex, m.Topic(), r.Partition, err))
 }
 
 // run publishes until soft ends (then it drains and returns nil), hard ends, or something fails.

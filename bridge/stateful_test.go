@@ -46,13 +46,13 @@ func (s *countSink) Restore(_ context.Context, state []byte, how sink.Continuati
 	return true, nil
 }
 
-func (s *countSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *countSink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
 	s.mu.Lock()
 	if s.fresh {
 		s.fresh, s.marked = false, s.total
 	}
 	s.mu.Unlock()
-	n, err := s.faultSink.Publish(ctx, msgs)
+	n, err := s.faultSink.Publish(ctx, slab)
 	s.mu.Lock()
 	s.total += int64(n)
 	s.mu.Unlock()
@@ -232,8 +232,8 @@ type notingSink struct {
 
 func (s *notingSink) Notes() int64 { return s.refused.Load() }
 
-func (s *notingSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
-	n, err := s.countSink.Publish(ctx, msgs)
+func (s *notingSink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
+	n, err := s.countSink.Publish(ctx, slab)
 	if err == nil {
 		s.refused.Add(1)
 		s.set(func() { s.abort(errors.New("refused")) })

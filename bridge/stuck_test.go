@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
@@ -33,7 +34,8 @@ func (s *holdingSink) Partitions(ctx context.Context, _ string) (int32, error) {
 	return 1, ctx.Err()
 }
 
-func (s *holdingSink) Publish(_ context.Context, messages []sink.Message) (int, error) {
+func (s *holdingSink) Publish(_ context.Context, slab *sink.Slab) (int, error) {
+	messages := sinktest.Unpack(slab)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range messages {

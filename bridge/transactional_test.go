@@ -32,14 +32,14 @@ func (s *groupSink) Traits() sink.Traits { return sink.Traits{Transactional: tru
 
 func (s *groupSink) release(err error) {
 	for _, m := range s.held {
-		m.Done(err)
+		m.Owner.MessageDone(m, err)
 	}
 	s.held = nil
 }
 
 func (s *groupSink) commit() {
 	for _, m := range s.ended {
-		m.Done(nil)
+		m.Owner.MessageDone(m, nil)
 	}
 	s.ended = nil
 }
@@ -59,7 +59,8 @@ func (s *groupSink) end() {
 	}
 }
 
-func (s *groupSink) Publish(_ context.Context, msgs []sink.Message) (int, error) {
+func (s *groupSink) Publish(_ context.Context, slab *sink.Slab) (int, error) {
+	msgs := sinktest.Unpack(slab)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := len(msgs)

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
 // sourceEnd makes the source's log end where h does.
@@ -80,13 +81,14 @@ type lateLimit struct {
 	large int // bytes; 0: it refuses none
 }
 
-func (s *lateLimit) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *lateLimit) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
+	msgs := sinktest.Unpack(slab)
 	for i := range msgs {
 		if s.large == 0 || msgs[i].Framed() <= s.large {
 			continue
 		}
 		for _, part := range [][]sink.Message{msgs[:i], msgs[i+1:]} {
-			if n, err := s.faultSink.Publish(ctx, part); err != nil {
+			if n, err := s.faultSink.Publish(ctx, sink.NewSlab(part...)); err != nil {
 				return n, err
 			}
 		}
@@ -97,7 +99,7 @@ func (s *lateLimit) Publish(ctx context.Context, msgs []sink.Message) (int, erro
 		s.set(func() { s.failed = err; s.done(&msgs[i], err) })
 		return len(msgs), nil
 	}
-	return s.faultSink.Publish(ctx, msgs)
+	return s.faultSink.Publish(ctx, slab)
 }
 
 // TestRefusedLateI5: a change that is rejected after later ones were stored stops the sink, but the

@@ -9,6 +9,8 @@
 //
 // # Terms
 //
+//   - Slab: messages in a few buffers without pointers. It is the only form in which a sink takes them.
+//   - Run: messages of one slab whose outcome a sink reports with one call; see [Completion].
 //   - Producer batch: messages of one partition that the broker stores together. The sinks shorten
 //     it to batch, as the brokers' protocols do. It has nothing to do with a subscription's batch
 //     of events, which no sink sees.

@@ -11,16 +11,21 @@ const (
 // Framed returns an upper bound on the stored size of m, unbatched and
 // uncompressed. It depends only on the message, so decisions based on it are
 // deterministic.
-func (m *Message) Framed() int {
-	size := m.Size() + frameBytes + len(m.Headers)*frameHeaderBytes
-	if m.Schema.IsKeyValue() {
-		size += len(m.Key)/3 + 6 // Base64, its padding and its flag
+func (m *Message) Framed() int { return framed(m.Size(), len(m.Headers), m.Key, m.Schema) }
+
+// Framed is like [Message.Framed].
+func (m Ref) Framed() int { return framed(m.Size(), m.HeaderCount(), m.Key(), m.Schema()) }
+
+func framed(size, headers int, key []byte, schema *Schema) int {
+	size += frameBytes + headers*frameHeaderBytes
+	if schema.IsKeyValue() {
+		size += len(key)/3 + 6 // Base64, its padding and its flag
 	}
 	return size
 }
 
 // TooLargeError reports that a message exceeds the broker's size limit. It is
-// passed to Done or returned by Publish. A retry cannot fix it.
+// passed to Slab.OnDone or returned by Publish. A retry cannot fix it.
 type TooLargeError struct {
 	Sequence int64 // of the message
 	SubIndex uint16
@@ -36,7 +41,7 @@ type Excess struct {
 	// Rejects reports whether a later message is too large as well, and returns its size.
 	// It must return false if leaving the message out could upset the broker's
 	// deduplication. It is safe for concurrent use.
-	Rejects func(*Message) (size int, rejected bool)
+	Rejects func(Ref) (size int, rejected bool)
 }
 
 // TooLarge makes a TooLargeError for m.

@@ -3,14 +3,10 @@ package sink
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/lib/bugs"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 )
 
@@ -31,8 +27,7 @@ func SequenceOf(headers []Header) (sequence int64, ok bool) {
 	return 0, false
 }
 
-// Message is a message to publish. Key, Value and Headers must not change until
-// the message is done. The sink keeps no reference to them afterwards.
+// Message is the decoded form of a message; see [Ref.Decode] and [NewSlab].
 type Message struct {
 	Topic     string
 	Partition int32  // -1 where the sink has no partitions
@@ -43,7 +38,7 @@ type Message struct {
 	Value     []byte // nil: tombstone
 	Headers   []Header
 	Schema    *Schema // of Value, for a SchemaStore; may be nil
-	Owner     Owner   // notified once when the message is done; must not be nil
+	Owner     Owner   // see NewSlab
 	More      bool    // messages of the same source transaction may follow; only a Transactional sink looks at it
 	JSON      bool    // Value is known to be valid JSON on one line
 	UTF8      bool    // Value is known to be valid UTF-8
@@ -51,33 +46,11 @@ type Message struct {
 
 	// NullHeaders makes nil header values null instead of empty, on Kafka.
 	NullHeaders bool
-
-	done atomic.Bool
 }
 
-// Owner receives the outcome of its messages. The sink calls MessageDone once
-// per message from its own goroutines. MessageDone must not block or call the
-// sink.
+// Owner receives the outcomes of messages one by one, under the rules of Slab.OnDone.
 type Owner interface {
-	// MessageDone reports that the broker persisted m (err == nil) or that the
-	// sink gave up on it. After an error, m may or may not be stored.
 	MessageDone(m *Message, err error)
-}
-
-// OnSecondCompletion is called when a message is completed twice, which is a
-// bug. By default it logs and counts the error. Set it before any sink runs.
-var OnSecondCompletion = func(m *Message) {
-	bugs.Report(slog.Default(), fmt.Errorf("message %d of topic %s completed twice", m.Sequence, m.Topic))
-}
-
-// Done reports the outcome of m to its owner. Only the sink that accepted m
-// calls it.
-func (m *Message) Done(err error) {
-	if m.done.Swap(true) {
-		OnSecondCompletion(m)
-		return
-	}
-	m.Owner.MessageDone(m, err)
 }
 
 // Size is the number of payload bytes of m: key, value and headers.
@@ -124,17 +97,17 @@ type Sink interface {
 	// sink.
 	Partitions(ctx context.Context, topic string) (int32, error)
 
-	// Publish accepts messages in order without waiting for the broker. It blocks
-	// while the limit on in-flight messages or bytes is reached. Done is called
-	// exactly once for every accepted message.
+	// Publish accepts a slab's messages in order without waiting for the broker. It blocks
+	// while the limit on in-flight messages or bytes is reached. Slab.OnDone reports every
+	// accepted message exactly once. After the last one, the sink must not read the slab.
 	//
-	// The sink retries broker outages indefinitely. Done with an error means that
+	// The sink retries broker outages indefinitely. OnDone with an error means that
 	// the session has failed: the sink fails its pending messages and accepts no
 	// more until Reset.
 	//
 	// Publish returns an error only if ctx ended or the session failed. accepted
-	// is then the number of messages for which Done was or will be called.
-	Publish(ctx context.Context, msgs []Message) (accepted int, err error)
+	// is then the number of messages that were or will be reported.
+	Publish(ctx context.Context, slab *Slab) (accepted int, err error)
 
 	// Flush returns when every accepted message is done, or ctx ends.
 	Flush(ctx context.Context) error

@@ -54,7 +54,7 @@ type Topics interface {
 type Published interface {
 	// Skip reports whether to leave out m, which belongs to txn. row is the row's
 	// index in txn plus one, StatementRow or TruncateRow.
-	Skip(m *sink.Message, txn *event.Txn, row int64) bool
+	Skip(m sink.Ref, txn *event.Txn, row int64) bool
 }
 
 // Row arguments of [Published.Skip] for messages that have no row.

@@ -5,6 +5,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"slices"
 )
 
 // rowCodecs encode the rows of a plan.
@@ -42,7 +43,7 @@ func (x *Writer) link(name string, r *event.Row, p *plan, key []byte) (sink.Head
 	if p.linkCodec == nil || len(p.key) == 0 {
 		return sink.Header{Name: name, Value: key}, nil
 	}
-	buf, err := x.appendKey(p.linkCodec, x.s.buf, r, p.key, p.columns.Key)
+	buf, err := x.appendKey(p.linkCodec, x.s.Values, r, p.key, p.columns.Key)
 	if err != nil {
 		return sink.Header{}, stopAt(errcode.SinkEncodeFailed, r.Event, err, "")
 	}
@@ -65,14 +66,14 @@ func (x *Writer) addCodecHeaders(o *outgoing) {
 		switch o.content {
 		case tombstoneContent:
 			if value := writer.TombstoneHeader(i); value != nil {
-				s.hdrs = append(s.hdrs, sink.Header{Name: name, Value: value})
+				s.AddHeader(name, value, true)
 			}
 		case rowContent:
-			h := sink.Header{Name: name}
-			if buf, ok := writer.AppendHeader(s.buf, i, o.r); ok {
-				h.Value = x.adopt(buf)
+			var value []byte
+			if buf, ok := writer.AppendHeader(slices.Grow(x.text[:0], 1), i, o.r); ok { // an empty value must not be nil
+				x.text, value = buf, buf
 			}
-			s.hdrs = append(s.hdrs, h)
+			s.AddHeader(name, value, true)
 		}
 	}
 }

@@ -86,37 +86,30 @@ func (x *Writer) headers(o *outgoing, seq, row int64, sub uint16) {
 	for _, h := range x.c.headers {
 		switch h {
 		case headerSeq:
-			if x.seq == nil {
-				x.seq = x.number(seq)
-			}
-			x.s.addHeader(headername.Seq, x.seq)
+			x.s.AddNumber(headername.Seq, seq)
 			if sub > 0 {
-				x.s.addHeader(headername.Sub, x.number(int64(sub)))
+				x.s.AddNumber(headername.Sub, int64(sub))
 			}
 		case headerGTID:
 			if x.txn != o.e.Txn {
 				x.transaction(o.e.Txn)
 			}
 			if len(x.gtid) > 0 {
-				x.s.addHeader(x.gtidHeader, x.gtid)
+				x.s.AddHeader(x.gtidHeader, x.gtid, false)
 			}
 		case headerRow:
-			if row < 0 {
-				continue
+			if row >= 0 {
+				x.s.AddNumber(headername.Row, row)
 			}
-			if x.row == nil {
-				x.row = x.number(row)
-			}
-			x.s.addHeader(headername.Row, x.row)
 		case headerTables:
 			if o.p == nil {
-				x.s.addHeader(headername.Tables, x.statementTables(o.e))
+				x.s.AddHeader(headername.Tables, x.statementTables(o.e), false)
 			}
 		default:
 			if h == headerExtra {
-				x.s.hdrs = append(x.s.hdrs, x.c.extraHeaders...)
+				x.s.AddHeaders(x.nullHeaders(o), x.c.extraHeaders...)
 			} else if h != headerTable || o.p != nil {
-				x.s.addHeader(headername.Optional[h], x.headerValue(h, o))
+				x.s.AddHeader(headername.Optional[h], x.headerValue(h, o), x.nullHeaders(o))
 			}
 		}
 	}
@@ -138,7 +131,7 @@ func (x *Writer) headerValue(h header, o *outgoing) []byte {
 		return o.op
 	case headerPosition:
 		if x.at != e {
-			x.at, x.pos = e, x.adopt(inttext.AppendUint(append(append(x.s.buf, e.File...), ':'), e.Start))
+			x.at, x.pos = e, inttext.AppendUint(append(append(x.pos[:0], e.File...), ':'), e.Start)
 		}
 		return x.pos
 	case headerCommitTime:
@@ -158,24 +151,16 @@ func (x *Writer) statementTables(e *event.Event) []byte {
 	x.about = e
 	if limit := x.encoding.ddlTo.Load().limit; limit > 0 {
 		// Every piece of a split message repeats this header.
-		x.tables = x.adopt(codec.AppendTablesWithin(x.s.buf, e.Stmt, limit/4))
+		x.tables = codec.AppendTablesWithin(nil, e.Stmt, limit/4)
 	} else {
-		x.tables = x.adopt(codec.AppendTables(x.s.buf, e.Stmt))
+		x.tables = codec.AppendTables(nil, e.Stmt)
 	}
 	return x.tables
 }
 
-// number writes n as decimal text.
-func (x *Writer) number(n int64) []byte {
-	s := x.s
-	i, buf := len(s.buf), inttext.AppendInt(s.buf, n)
-	s.buf = buf
-	return buf[i:len(buf):len(buf)]
-}
-
-// transaction writes the values that a transaction's messages share within a slab.
+// transaction writes the values that a transaction's messages share.
 func (x *Writer) transaction(t *event.Txn) {
-	buf := x.s.buf
+	buf := x.gtid[:0]
 	switch {
 	case t.Snapshot != nil:
 		x.gtidHeader, buf = headername.Snapshot, t.Snapshot.Append(buf)
@@ -184,9 +169,9 @@ func (x *Writer) transaction(t *event.Txn) {
 	case t.Evidence.OriginalTime && x.encoding.origins:
 		x.gtidHeader, buf = headername.Origin, inttext.AppendInt(append(inttext.AppendUint(buf, uint64(t.ServerID)), ':'), t.Time)
 	}
-	x.txn, x.gtid = t, x.adopt(buf)
+	x.txn, x.gtid = t, buf
 	if x.c.commitTime {
-		x.commit = x.number(t.Time)
+		x.commit = inttext.AppendInt(x.commit[:0], t.Time)
 	}
 }
 

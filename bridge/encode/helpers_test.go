@@ -340,7 +340,7 @@ func encodeAll(t *testing.T, e *Encoder, events []*event.Event) (out []*record, 
 			parts = append(parts, part)
 		}
 	}
-	_, err = s.NewWriter(t.Context()).Write(parts, visitor{new(Slab), func(m *sink.Message) {
+	_, err = s.NewWriter(t.Context()).Write(parts, visitor{new(Slab), new(sink.Message), func(m *sink.Message) {
 		r := &record{topic: m.Topic, part: m.Partition, seq: m.Sequence, sub: m.SubIndex, key: bytes.Clone(m.Key), value: bytes.Clone(m.Value), time: m.Time, headers: map[string]string{}}
 		for _, h := range m.Headers {
 			r.headers[h.Name] = string(h.Value)

@@ -85,7 +85,7 @@ func TestPartialRowsAreReported(t *testing.T) {
 		s := built(encoder.NewEncoding(t.Context(), &previewTopics{sink: encoder.o.Sink, forms: new(keyform.Set)}, Start{Epoch: 1, Omissions: &got}))
 		part, _, err := s.Plan(t.Context(), e, math.MaxInt64)
 		if err == nil {
-			_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{new(Slab), func(*sink.Message) {}})
+			_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{new(Slab), new(sink.Message), func(*sink.Message) {}})
 		}
 		if err != nil || len(got) != 1 || got[0].Cause != event.DriftPartialRow || got[0].RepairOnly != c.repairOnly {
 			t.Errorf("%s: %v, reported %+v", name, err, got)

@@ -17,7 +17,7 @@ type outgoing struct {
 	op     []byte
 	key    []byte
 	link   sink.Header // the other half's key for a split update, or op for a truncate; unused if unnamed
-	from   int         // the value is buf[from:to]
+	from   int         // the value is Values[from:until] of the slab
 	until  int
 	sub    uint16
 	fields []sink.Header // further headers
@@ -40,13 +40,21 @@ func (o *outgoing) position() (seq, row int64) {
 	return o.r.Ordinal, o.r.Index
 }
 
-// value returns nil for a tombstone.
-func (o *outgoing) value(buf []byte) []byte {
+// span is a value, as a range of the slab's Values.
+type span struct{ from, until int }
+
+// noValue is the value of a tombstone.
+var noValue = span{from: -1}
+
+func (o *outgoing) value() span {
 	if o.until > o.from || o.empty {
-		return buf[o.from:o.until:o.until]
+		return span{o.from, o.until}
 	}
-	return nil
+	return noValue
 }
+
+// nullHeaders reports whether a header without a value is null instead of empty.
+func (x *Writer) nullHeaders(o *outgoing) bool { return len(x.c.codecHeaders)+len(o.fields) > 0 }
 
 func (o *outgoing) table() string {
 	if o.p == nil {
@@ -55,9 +63,8 @@ func (o *outgoing) table() string {
 	return string(o.p.name)
 }
 
-// put appends a message with one extra header. Its value is nil or a slice of
-// the buffer.
-func (x *Writer) put(o *outgoing, to *target, value []byte, sub uint16, extra sink.Header) *sink.Message {
+// put appends a message with one extra header. It copies the key and the headers.
+func (x *Writer) put(o *outgoing, to *target, value span, sub uint16, extra sink.Header) sink.Ref {
 	part := to.home
 	switch {
 	case o.p == nil && to.partitions <= 0:
@@ -74,41 +81,39 @@ func (x *Writer) put(o *outgoing, to *target, value []byte, sub uint16, extra si
 	ordinal, row := o.position()
 	seq := ordinal + x.encoding.offset
 	s := x.s
-	start := len(s.hdrs)
-	x.headers(o, seq, row, sub)
-	if len(o.fields) > 0 {
-		s.hdrs = append(s.hdrs, o.fields...)
+	r := s.Add(to.topic, to.brokerSchema, o.key)
+	r.Partition = part
+	r.SubIndex = sub
+	r.Sequence = seq
+	r.Time = o.e.Txn.Time / 1000
+	r.More = o.r != nil && x.o.Transactional // until its transaction's end is met
+	r.Snapshot = x.snapshot != nil && x.snapshot.loads
+	if value != noValue {
+		s.SetValue(value.from, value.until)
 	}
+	x.headers(o, seq, row, sub)
+	nullable := x.nullHeaders(o)
+	s.AddHeaders(nullable, o.fields...)
 	if o.link.Name != "" {
-		s.hdrs = append(s.hdrs, o.link)
+		s.AddHeaders(nullable, o.link)
 	}
 	if len(x.c.codecHeaders) > 0 {
 		x.addCodecHeaders(o)
 	}
 	if extra.Name != "" {
-		s.hdrs = append(s.hdrs, extra)
+		s.AddHeaders(nullable, extra)
 	}
-	// Fill the message in place; appending a literal would copy it.
-	s.Messages = slices.Grow(s.Messages, 1)[:len(s.Messages)+1]
-	m := &s.Messages[len(s.Messages)-1]
-	*m = sink.Message{}
-	m.Topic, m.Partition, m.SubIndex, m.Sequence, m.Time = to.topic, part, sub, seq, o.e.Txn.Time/1000
-	m.Key, m.Value, m.Headers, m.Owner = o.key, value, s.hdrs[start:len(s.hdrs):len(s.hdrs)], s.Owner
-	m.More = o.r != nil && x.o.Transactional // until its transaction's end is met
-	m.Schema, m.NullHeaders = to.brokerSchema, len(x.c.codecHeaders)+len(o.fields) > 0
-	m.Snapshot = x.snapshot != nil && x.snapshot.loads
-	s.Payload += int64(m.Size())
-	return m
+	return x.last()
 }
 
 // take removes the message put last.
-func (x *Writer) take() {
-	s := x.s
-	m := &s.Messages[len(s.Messages)-1]
-	s.Payload -= int64(m.Size())
-	s.hdrs = s.hdrs[:len(s.hdrs)-len(m.Headers)]
-	*m = sink.Message{}
-	s.Messages = s.Messages[:len(s.Messages)-1]
+func (x *Writer) take() { x.s.Truncate(x.s.Len() - 1) }
+
+// measure returns [sink.Message.Framed] of the message that put would append.
+func (x *Writer) measure(o *outgoing, to *target, value span, sub uint16, extra sink.Header) int {
+	size := x.put(o, to, value, sub, extra).Framed()
+	x.take()
+	return size
 }
 
 // keep removes the last message again if it is omitted, the topic holds it, or a replay withholds it.
@@ -123,7 +128,7 @@ func (x *Writer) keep(o *outgoing, to *target) {
 }
 
 // last returns the message put last.
-func (x *Writer) last() *sink.Message { return &x.s.Messages[len(x.s.Messages)-1] }
+func (x *Writer) last() sink.Ref { return x.s.At(x.s.Len() - 1) }
 
 // rowNumber returns the row argument of [Published.Skip].
 func (o *outgoing) rowNumber() int64 {
@@ -136,9 +141,14 @@ func (o *outgoing) rowNumber() int64 {
 	return StatementRow
 }
 
-// adopt makes buf the slab's buffer, and returns what was appended to it.
+// adopt makes buf the slab's Values, and returns what was appended to them.
 func (x *Writer) adopt(buf []byte) []byte {
-	start := len(x.s.buf)
-	x.s.buf = buf
-	return slices.Clip(buf[start:])
+	return slices.Clip(buf[x.adoptValue(buf).from:])
+}
+
+// adoptValue is adopt for a message's value.
+func (x *Writer) adoptValue(buf []byte) span {
+	value := span{len(x.s.Values), len(buf)}
+	x.s.Values = buf
+	return value
 }

@@ -67,7 +67,7 @@ func (x *Writer) optional() bool { return x.snapshot != nil && x.snapshot.option
 func (x *Writer) snapshotChange(r *event.Row, p *plan) error {
 	sequence := r.Ordinal + x.encoding.offset
 	omitted := x.encoding.omissions.Has(sequence, wholeRow)
-	n, payload := len(x.s.Messages), x.s.Payload
+	n := x.s.Len()
 	err := x.change(r, p)
 	cause, detail := x.driftFor(err, r, p)
 	if cause == "" && !omitted {
@@ -76,7 +76,7 @@ func (x *Writer) snapshotChange(r *event.Row, p *plan) error {
 	if cause == "" {
 		cause, detail = event.DriftSkipped, "a row could not be published before a restart"
 	}
-	x.s.Messages, x.s.Payload = x.s.Messages[:n], payload
+	x.s.Truncate(n)
 	x.encoding.omissions.Add(sequence, wholeRow)
 	x.reportOmission(r.Event, p, cause, detail)
 	return nil
@@ -102,25 +102,25 @@ func (x *Writer) driftFor(err error, r *event.Row, p *plan) (cause event.DriftCa
 }
 
 // exceedsLimit reports whether the oversize policy applies to a message.
-func (x *Writer) exceedsLimit(m *sink.Message, to *target) bool {
+func (x *Writer) exceedsLimit(m sink.Ref, to *target) bool {
 	if to.limit <= 0 || m.Framed() <= to.limit {
 		return false
 	}
 	if x.snapshot == nil || x.o.Oversize != StopOversize {
 		return true
 	}
-	return !x.snapshot.optional && !x.encoding.omissions.Has(m.Sequence, int(m.SubIndex))
+	return !x.snapshot.optional && !x.encoding.omissions.Has(m.Info().Sequence, int(m.Info().SubIndex))
 }
 
 // omits decides whether to omit a message of a snapshot row, and records that. The other
 // messages of the row are unaffected, so an omitted delete still has its tombstone.
-func (x *Writer) omits(o *outgoing, m *sink.Message) bool {
-	omissions := x.encoding.omissions
+func (x *Writer) omits(o *outgoing, m sink.Ref) bool {
+	omissions, r := x.encoding.omissions, m.Info()
 	detail := x.misfit(o.r.Ordinal, m)
 	switch {
 	case detail != "":
-		omissions.Add(m.Sequence, int(m.SubIndex))
-	case omissions.Has(m.Sequence, int(m.SubIndex)):
+		omissions.Add(r.Sequence, int(r.SubIndex))
+	case omissions.Has(r.Sequence, int(r.SubIndex)):
 		detail = describeSize(m.Framed(), 0)
 	default:
 		return false
@@ -130,7 +130,7 @@ func (x *Writer) omits(o *outgoing, m *sink.Message) bool {
 }
 
 // misfit describes why an optional message is known not to fit, or returns "".
-func (x *Writer) misfit(ordinal int64, m *sink.Message) string {
+func (x *Writer) misfit(ordinal int64, m sink.Ref) string {
 	if limit := x.encoding.omitAbove; limit > 0 && x.optional() && m.Framed() > limit {
 		return describeSize(m.Framed(), limit) + " (max_message_bytes)"
 	}

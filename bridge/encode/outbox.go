@@ -227,7 +227,7 @@ func (x *Writer) eventKey(r *event.Row, p *plan) (_ []byte, err error) {
 			return nil, err
 		}
 	}
-	buf, null, err := p.outbox.AppendKey(slices.Grow(x.s.buf, 1), r) // an empty key must not be nil
+	buf, null, err := p.outbox.AppendKey(slices.Grow(x.s.Values, 1), r) // an empty key must not be nil
 	if err != nil || null {
 		return nil, err
 	}
@@ -236,7 +236,7 @@ func (x *Writer) eventKey(r *event.Row, p *plan) (_ []byte, err error) {
 
 // eventContent writes the headers and the value of o, whose row is projected.
 func (x *Writer) eventContent(o *outgoing) error {
-	buf, headers, err := o.p.outbox.AppendHeaders(x.s.buf, x.buffers.headers[:0], o.r)
+	buf, headers, err := o.p.outbox.AppendHeaders(x.s.Values, x.buffers.headers[:0], o.r)
 	if err != nil {
 		return err
 	}
@@ -245,6 +245,8 @@ func (x *Writer) eventContent(o *outgoing) error {
 	if err != nil {
 		return err
 	}
-	x.s.buf, o.until, o.empty = buf, len(buf), !null && len(buf) == o.from
+	x.s.Values = buf
+	o.until = len(buf)
+	o.empty = !null && len(buf) == o.from
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
@@ -94,15 +93,15 @@ func (p *planner) deadLetters(ctx context.Context, pl *plan) (*target, error) {
 // next sub-index. I5: The message count depends only on the row, the schema and
 // the fingerprint, which includes the limit.
 func (x *Writer) send(o *outgoing) (next uint16, err error) {
-	value := o.value(x.s.buf)
-	m := x.put(o, o.to, value, o.sub, sink.Header{})
-	m.JSON = o.json
-	m.UTF8 = o.json && o.e.Snapshot() == nil // a snapshot has JSON values as the server printed them
+	m := x.put(o, o.to, o.value(), o.sub, sink.Header{})
+	r := m.Info()
+	r.JSON = o.json
+	r.UTF8 = o.json && o.e.Snapshot() == nil // a snapshot has JSON values as the server printed them
 	if o.to.limit <= 0 || !x.exceedsLimit(m, o.to) {
 		x.keep(o, o.to)
 		return o.sub + 1, nil
 	}
-	size := m.Framed()
+	size, value := m.Framed(), m.Value()
 	x.take()
 	if o.mustFit {
 		return 0, stopAt(errcode.SinkMessageTooLarge, o.e, errSizeDecides, "")
@@ -137,11 +136,9 @@ func (x *Writer) send(o *outgoing) (next uint16, err error) {
 // message without the part header.
 func (x *Writer) split(o *outgoing, to *target, sub uint16) (next uint16, err error) {
 	whole := o.until - o.from
-	bare := x.put(o, to, nil, sub, sink.Header{})
-	room := to.limit - bare.Framed()
-	x.take()
+	room := to.limit - x.measure(o, to, noValue, sub, sink.Header{})
 	if to.limit <= 0 || whole <= room {
-		x.put(o, to, x.s.buf[o.from:o.until:o.until], sub, sink.Header{})
+		x.put(o, to, span{o.from, o.until}, sub, sink.Header{})
 		x.keep(o, to)
 		return sub + 1, nil
 	}
@@ -156,13 +153,11 @@ func (x *Writer) split(o *outgoing, to *target, sub uint16) (next uint16, err er
 		return 0, x.tooLarge(o, whole, fmt.Sprintf(": key and headers leave %d bytes of a message of topic %s, and a change has at most %d messages", max(room, 0), to.topic, MaxSubIndex+1),
 			raiseLimitRemedy)
 	}
-	// Room for the texts of all headers, so that the value is moved once at most.
-	x.s.buf = slices.Grow(x.s.buf, n*(partRoom+32)+1024)
 	for i := range n {
 		at := o.from + i*room
 		end := min(at+room, o.until)
-		text := x.adopt(fmt.Appendf(x.s.buf, "%d/%d", i+1, n))
-		x.put(o, to, x.s.buf[at:end:end], sub+uint16(i), sink.Header{Name: headername.Part, Value: text})
+		text := fmt.Appendf(nil, "%d/%d", i+1, n)
+		x.put(o, to, span{at, end}, sub+uint16(i), sink.Header{Name: headername.Part, Value: text})
 		x.keep(o, to)
 	}
 	return sub + uint16(n), nil
@@ -171,18 +166,17 @@ func (x *Writer) split(o *outgoing, to *target, sub uint16) (next uint16, err er
 // stub appends the message for o without its largest columns. sum describes the
 // replaced value.
 func (x *Writer) stub(o *outgoing, size int, sum []byte) error {
-	bare := x.put(o, o.to, nil, o.sub, sink.Header{Name: headername.Stub, Value: sum})
-	room := o.to.limit - bare.Framed() - len(o.to.valuePrefix)
-	x.take()
-	start := len(x.s.buf)
-	buf := append(x.s.buf, o.to.valuePrefix...)
+	bare := x.measure(o, o.to, noValue, o.sub, sink.Header{Name: headername.Stub, Value: sum})
+	room := o.to.limit - bare - len(o.to.valuePrefix)
+	start := len(x.s.Values)
+	buf := append(x.s.Values, o.to.valuePrefix...)
 	err := codec.ErrNoStub
 	if room > 0 {
 		switch {
 		case o.r == nil:
 			buf, err = x.o.Codec.AppendDDLStub(buf, o.e, room)
 		case o.p.outbox != nil: // an event has no columns to keep
-			buf, err = codec.Fits(append(x.s.buf, codec.Digest(x.s.buf[o.from:o.until])...), start, room)
+			buf, err = codec.Fits(append(x.s.Values, codec.Digest(x.s.Values[o.from:o.until])...), start, room)
 		default:
 			_, key := o.p.valueTable()
 			buf, err = o.p.codec.AppendStub(buf, o.r, key, room)
@@ -192,7 +186,7 @@ func (x *Writer) stub(o *outgoing, size int, sum []byte) error {
 		cause := errcode.Describe(err)
 		return x.tooLarge(o, size, ", and its stub cannot be made: "+cause.Summary(), cmp.Or(cause.Fix, raiseLimitRemedy))
 	}
-	x.put(o, o.to, x.adopt(buf), o.sub, sink.Header{Name: headername.Stub, Value: sum})
+	x.put(o, o.to, x.adoptValue(buf), o.sub, sink.Header{Name: headername.Stub, Value: sum})
 	x.keep(o, o.to)
 	return nil
 }

@@ -28,6 +28,7 @@ type Previewer struct {
 	uniqueKeys bool
 	settings   []byte
 	slab       Slab
+	view       sink.Message
 }
 
 // NewPreviewer returns a previewer. uniqueKeys is as in [Start], and settings is
@@ -69,6 +70,7 @@ type Series struct {
 	ctx    context.Context
 	writer *Writer
 	slab   *Slab
+	view   *sink.Message
 
 	// These belong to the table of the last event.
 	table     *event.Table
@@ -78,7 +80,7 @@ type Series struct {
 
 // NewSeries returns a Series that works until ctx ends.
 func (v *Previewer) NewSeries(ctx context.Context) *Series {
-	return &Series{ctx: ctx, writer: v.encoding().NewWriter(ctx), slab: &v.slab}
+	return &Series{ctx: ctx, writer: v.encoding().NewWriter(ctx), slab: &v.slab, view: &v.view}
 }
 
 // Preview is like [Previewer.Preview].
@@ -104,7 +106,7 @@ func (s *Series) Preview(e *event.Event, visit func(*sink.Message)) (Placement, 
 		s.toJSON(m)
 		visit(m)
 	}
-	_, err = s.writer.Write([]Part{{Event: e, plan: p, query: encoding.planQuery(e)}}, visitor{s.slab, visitJSON})
+	_, err = s.writer.Write([]Part{{Event: e, plan: p, query: encoding.planQuery(e)}}, visitor{s.slab, s.view, visitJSON})
 	return s.placement, err
 }
 
@@ -166,7 +168,7 @@ func (v *Previewer) SampleKeys(ctx context.Context, t *event.Table) (samples []K
 		if err != nil {
 			return nil, err
 		}
-		m := x.put(&o, o.to, nil, 0, sink.Header{})
+		m := x.put(&o, o.to, noValue, 0, sink.Header{}).Decode(&v.view)
 		if m.Schema.IsKeyValue() {
 			m.Key = base64.StdEncoding.AppendEncode(nil, m.Key)
 		}
@@ -187,6 +189,7 @@ func (v *Previewer) encoding() *Encoding {
 // visitor is an Output that shows messages and discards them.
 type visitor struct {
 	slab  *Slab
+	view  *sink.Message
 	visit func(*sink.Message)
 }
 
@@ -196,8 +199,8 @@ func (v visitor) Next() *Slab {
 }
 
 func (v visitor) Emit() bool {
-	for i := range v.slab.Messages {
-		v.visit(&v.slab.Messages[i])
+	for i := range v.slab.Len() {
+		v.visit(v.slab.At(i).Decode(v.view))
 	}
 	return true
 }

@@ -18,8 +18,8 @@ type Rejection struct {
 }
 
 // covers reports whether m is the rejected message, or a later one that would be rejected too.
-func (r *Rejection) covers(ordinal int64, m *sink.Message) (size, limit int, ok bool) {
-	rejected := ordinal == r.Ordinal && m.SubIndex == r.Err.SubIndex
+func (r *Rejection) covers(ordinal int64, m sink.Ref) (size, limit int, ok bool) {
+	rejected := ordinal == r.Ordinal && m.Info().SubIndex == r.Err.SubIndex
 	excess := r.Err.Excess
 	switch {
 	case excess == nil:

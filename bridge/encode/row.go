@@ -17,7 +17,7 @@ import (
 
 // change writes the messages of one row change.
 func (x *Writer) change(r *event.Row, p *plan) error {
-	x.seq, x.row = nil, nil
+	x.keys = x.keys[:0]
 	if err := x.barred(r.Event, r.Ordinal); err != nil {
 		return err
 	}
@@ -59,7 +59,6 @@ func (x *Writer) moveRow(r *event.Row, p *plan) error {
 	// Different column bytes can still encode to the same key.
 	x.old = event.Row{Event: r.Event, Table: r.Table, Op: event.Delete, Before: r.Before, Ordinal: r.Ordinal, Index: r.Index, Query: r.Query}
 	x.new = event.Row{Event: r.Event, Table: r.Table, Op: event.Insert, After: x.complete(r), Ordinal: r.Ordinal, Index: r.Index, Last: r.Last, Query: r.Query}
-	start := len(x.s.buf)
 	oldKey, err := x.key(&x.old, p)
 	if err != nil {
 		return err
@@ -69,8 +68,10 @@ func (x *Writer) moveRow(r *event.Row, p *plan) error {
 		return err
 	}
 	if bytes.Equal(oldKey, newKey) && !repartitions(r, p) {
-		x.s.buf = append(x.s.buf[:start], newKey...)
-		_, err := x.message(r, p, x.s.buf[start:len(x.s.buf):len(x.s.buf)], 0, sink.Header{})
+		if newKey == nil {
+			newKey = []byte{} // I5: such an update has always had an empty key
+		}
+		_, err := x.message(r, p, newKey, 0, sink.Header{})
 		return err
 	}
 	x.endedKey = true
@@ -171,7 +172,7 @@ func (x *Writer) messages(r *event.Row, p *plan) error {
 	return err
 }
 
-// key writes the message key of a row. It returns nil if there is no key.
+// key returns the message key of a row, or nil if there is none. It is valid until the next change.
 func (x *Writer) key(r *event.Row, p *plan) ([]byte, error) {
 	switch p.rule {
 	case TableKey:
@@ -179,8 +180,8 @@ func (x *Writer) key(r *event.Row, p *plan) ([]byte, error) {
 	case NoKey:
 		return nil, nil
 	}
-	start := len(x.s.buf)
-	buf, err := x.appendKey(p.codec, append(x.s.buf, p.to.keyPrefix...), r, p.key, p.columns.Key)
+	start := len(x.keys)
+	buf, err := x.appendKey(p.codec, append(x.keys, p.to.keyPrefix...), r, p.key, p.columns.Key)
 	switch {
 	case err == nil:
 	case slices.ContainsFunc(p.key, func(k int) bool { _, absent := codec.KeyValue(r, k); return absent != nil }):
@@ -188,7 +189,7 @@ func (x *Writer) key(r *event.Row, p *plan) ([]byte, error) {
 	default:
 		return nil, stopAt(errcode.SinkEncodeFailed, r.Event, fmt.Errorf("message key: %w", err), "choose another codec or exclude the table from the sink")
 	}
-	x.s.buf = buf
+	x.keys = buf
 	switch {
 	case len(buf) > start:
 		return buf[start:len(buf):len(buf)], nil
@@ -230,14 +231,16 @@ func (x *Writer) message(r *event.Row, p *plan, key []byte, sub uint16, link sin
 	return x.send(&o)
 }
 
-// encodeValue appends the value of o's row to the slab's buffer.
+// encodeValue appends the value of o's row to the slab's Values.
 func (x *Writer) encodeValue(o *outgoing) error {
-	o.from = len(x.s.buf)
-	buf, err := x.appendValue(x.s.buf, o.r, o.p)
+	o.from = len(x.s.Values)
+	buf, err := x.appendValue(x.s.Values, o.r, o.p)
 	if err != nil {
 		return stopAt(errcode.SinkEncodeFailed, o.e, fmt.Errorf("message value: %w", err), "choose another codec or exclude the table from the sink")
 	}
-	x.s.buf, o.until, o.json = buf, len(buf), x.json
+	x.s.Values = buf
+	o.until = len(buf)
+	o.json = x.json
 	return nil
 }
 
@@ -255,7 +258,7 @@ func (x *Writer) tombstone(r *event.Row, p *plan, key []byte, sub uint16, link s
 	if sub > MaxSubIndex {
 		return 0, x.tooLarge(&o, len(key), fmt.Sprintf(": a change has at most %d messages", MaxSubIndex+1), "exclude the table")
 	}
-	m := x.put(&o, o.to, nil, sub, sink.Header{})
+	m := x.put(&o, o.to, noValue, sub, sink.Header{})
 	if x.exceedsLimit(m, o.to) {
 		return 0, x.tooLarge(&o, m.Framed(), ": the key alone is too large", "exclude the table")
 	}
@@ -270,7 +273,7 @@ func (x *Writer) storedTombstone(r *event.Row, p *plan, stored event.StoredKey) 
 	}
 	o := outgoing{e: r.Event, r: r, p: p, to: &p.to, op: opDelete, key: stored.Key, link: repairHeader(r.Event), content: tombstoneContent,
 		partition: stored.Partition, partitioned: p.to.partitions > 0}
-	x.put(&o, o.to, nil, 0, sink.Header{})
+	x.put(&o, o.to, noValue, 0, sink.Header{})
 	x.keep(&o, o.to)
 }
 

@@ -109,7 +109,5 @@ func (x *Writer) encodeAndMeasure(o *outgoing, r *event.Row) (size int, err erro
 	if err := x.encodeValue(o); err != nil {
 		return 0, err
 	}
-	size = x.put(o, o.to, o.value(x.s.buf), o.sub, sink.Header{}).Framed()
-	x.take()
-	return size, nil
+	return x.measure(o, o.to, o.value(), o.sub, sink.Header{}), nil
 }

@@ -46,7 +46,7 @@ func eventEncoder(t testing.TB, rules transform.Rules) func() {
 		t.Fatal(err)
 	}
 	x, parts, messages := s.NewWriter(t.Context()), []Part{part}, 0
-	var out Output = visitor{new(Slab), func(*sink.Message) { messages++ }}
+	var out Output = visitor{new(Slab), new(sink.Message), func(*sink.Message) { messages++ }}
 	return func() {
 		messages = 0
 		if _, err := x.Write(parts, out); err != nil || messages != codectest.BenchRows {

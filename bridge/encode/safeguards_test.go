@@ -46,7 +46,7 @@ func TestWorkTablesAreLeftOut(t *testing.T) {
 			}
 			part, _, err := s.Plan(t.Context(), event, math.MaxInt64)
 			if err == nil {
-				_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{new(Slab), func(m *sink.Message) { keys = append(keys, string(m.Key)) }})
+				_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{new(Slab), new(sink.Message), func(m *sink.Message) { keys = append(keys, string(m.Key)) }})
 			}
 			if err != nil {
 				t.Fatal(err)

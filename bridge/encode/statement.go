@@ -66,26 +66,25 @@ func (p *planner) emptied(ctx context.Context, e *event.Event) (*plan, error) {
 // statement writes the messages of a DDL event.
 func (x *Writer) statement(part *Part) error {
 	e, p := part.Event, part.plan
-	x.seq, x.row = nil, nil
 	if err := x.barred(e, e.Ordinal); err != nil {
 		return err
 	}
-	n, payload, sub := len(x.s.Messages), x.s.Payload, uint16(0)
+	n, sub := x.s.Len(), uint16(0)
 	var err error
 	if part.ddl {
 		sub, err = x.ddl(e)
 	}
 	if err == nil && p != nil {
-		start := len(x.s.buf)
-		x.s.buf = x.o.Codec.(codec.Truncater).AppendTruncate(x.s.buf, e, string(p.schema), string(p.tableName))
-		o := outgoing{e: e, p: p, to: &p.to, op: opTruncate, from: start, until: len(x.s.buf), sub: sub}
+		start := len(x.s.Values)
+		x.s.Values = x.o.Codec.(codec.Truncater).AppendTruncate(x.s.Values, e, string(p.schema), string(p.tableName))
+		o := outgoing{e: e, p: p, to: &p.to, op: opTruncate, from: start, until: len(x.s.Values), sub: sub}
 		if !slices.Contains(x.c.headers, headerOp) {
 			o.link = sink.Header{Name: headername.Op, Value: opTruncate} // reconciliation relies on this header
 		}
 		_, err = x.send(&o)
 	}
 	if err != nil {
-		x.s.Messages, x.s.Payload = x.s.Messages[:n], payload // never send part of a change
+		x.s.Truncate(n) // never send part of a change
 	}
 	return err
 }
@@ -94,26 +93,24 @@ func (x *Writer) statement(part *Part) error {
 func (x *Writer) ddl(e *event.Event) (next uint16, err error) {
 	o := outgoing{e: e, to: x.encoding.ddlTo.Load(), op: opDDL}
 	if k, ok := x.o.Codec.(codec.DDLKeyer); ok {
-		o.key = x.adopt(k.AppendDDLKey(append(x.s.buf, o.to.keyPrefix...), e))
+		o.key = x.adopt(k.AppendDDLKey(append(x.s.Values, o.to.keyPrefix...), e))
 	}
-	o.from = len(x.s.buf)
-	buf, err := x.o.Codec.AppendDDL(append(x.s.buf, o.to.valuePrefix...), e)
+	o.from = len(x.s.Values)
+	buf, err := x.o.Codec.AppendDDL(append(x.s.Values, o.to.valuePrefix...), e)
 	if err != nil {
 		return 0, stopAt(errcode.SinkEncodeFailed, e, fmt.Errorf("message value of a DDL statement: %w", err), "choose another codec or remove ddl_topic")
 	}
-	x.s.buf, o.until = buf, len(buf)
+	x.s.Values, o.until = buf, len(buf)
 	if d, ok := x.o.Codec.(codec.Definer); ok && o.to.limit > 0 && e.Stmt != nil && len(e.Stmt.Defined) > 0 && x.framed(&o) > o.to.limit {
 		// I5: The message count must not depend on which tables were known.
-		o.from = len(x.s.buf)
-		x.s.buf = d.AppendBareDDL(append(x.s.buf, o.to.valuePrefix...), e)
-		o.until = len(x.s.buf)
+		o.from = len(x.s.Values)
+		x.s.Values = d.AppendBareDDL(append(x.s.Values, o.to.valuePrefix...), e)
+		o.until = len(x.s.Values)
 	}
 	return x.send(&o)
 }
 
 // framed returns the total size of the message for o.
 func (x *Writer) framed(o *outgoing) int {
-	size := x.put(o, o.to, x.s.buf[o.from:o.until:o.until], o.sub, sink.Header{}).Framed()
-	x.take()
-	return size
+	return x.measure(o, o.to, span{o.from, o.until}, o.sub, sink.Header{})
 }

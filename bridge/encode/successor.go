@@ -111,8 +111,8 @@ func (x *Writer) shapeReplay(o *outgoing, previousKey []byte) error {
 			return err
 		}
 	}
-	size := x.put(&previous, o.to, value, o.sub, sink.Header{}).Framed()
-	if x.take(); o.to.limit > 0 && size > o.to.limit {
+	size := x.measure(&previous, o.to, noValue, o.sub, sink.Header{}) + len(value)
+	if o.to.limit > 0 && size > o.to.limit {
 		return errSizeDecides
 	}
 	return nil

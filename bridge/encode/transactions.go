@@ -109,15 +109,14 @@ func (x *Writer) transactionEnd(e *event.Event, p *plan) error {
 	if c.Total == 0 && !(options.Empty && changedRows) {
 		return nil
 	}
-	x.seq, x.row = nil, nil
 	// The row header lets reconciliation recognize the messages.
 	x.old = event.Row{Event: e, Ordinal: e.Ordinal, Index: e.Index}
 	o := outgoing{e: e, r: &x.old, p: p, to: &p.to, op: opTransaction, partitioned: true}
-	o.key = x.adopt(p.metadata.appendKey(x.s.buf, c.id))
+	o.key = x.adopt(p.metadata.appendKey(x.s.Values, c.id))
 	o.partition = partition(x.partitionKey(o.to, o.key), p.to.partitions)
 	for sub, status := range []string{"BEGIN", "END"} {
 		c.text = c.appendStatus(c.text[:0], status)
-		x.put(&o, o.to, x.adopt(p.metadata.appendValue(x.s.buf, c.text)), uint16(sub), sink.Header{})
+		x.put(&o, o.to, x.adoptValue(p.metadata.appendValue(x.s.Values, c.text)), uint16(sub), sink.Header{})
 		x.keep(&o, o.to)
 	}
 	c.TransactionCounts, c.txn = TransactionCounts{Tables: c.Tables[:0]}, nil

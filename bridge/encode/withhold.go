@@ -183,13 +183,13 @@ type messageCounts map[string][]int64
 
 // withholds reports whether m is left out, and otherwise counts it. Messages
 // must be passed in binlog order.
-func (c messageCounts) withholds(m *sink.Message, rejectedBy []*newerSettings) bool {
-	counts, partition := c[m.Topic], int(m.Partition)
+func (c messageCounts) withholds(m sink.Ref, rejectedBy []*newerSettings) bool {
+	counts, partition := c[m.Topic()], int(m.Info().Partition)
 	if partition < 0 || partition >= len(counts) {
 		return len(rejectedBy) > 0 // there is no count to keep in step
 	}
 	for _, s := range rejectedBy {
-		stored := s.Stored[m.Topic]
+		stored := s.Stored[m.Topic()]
 		published := partition < len(stored) && counts[partition] < stored[partition]
 		if !published {
 			return true

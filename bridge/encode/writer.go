@@ -51,6 +51,9 @@ type Writer struct {
 	old, new event.Row     // halves of a split update
 	merged   []event.Value // after image completed from the before image
 
+	keys []byte // of the current change
+	text []byte // of one header
+
 	// Texts that several messages of one slab share.
 	txn        *event.Txn
 	gtid       []byte // or what replaces it
@@ -58,8 +61,6 @@ type Writer struct {
 	commit     []byte
 	at         *event.Event
 	pos        []byte
-	seq        []byte
-	row        []byte
 	about      *event.Event
 	tables     []byte
 }
@@ -95,7 +96,7 @@ func (x *Writer) Write(parts []Part, out Output) (r Result, err error) {
 	}
 	switch {
 	case x.s == nil: // aborted
-	case len(x.s.Messages) == 0:
+	case x.s.Len() == 0:
 		r.Ended = x.s.Ended
 	case !out.Emit():
 		// I3: The messages before a failing row are emitted too. Otherwise, moving
@@ -149,10 +150,10 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 	next = e.Ordinal + int64(e.Skip)
 	for x.sc.Next() {
 		// Only between row changes: the messages of one change stay together.
-		if (len(x.s.buf) >= slabBytes || len(x.s.Messages) >= slabMessages) && !x.makeRoom() {
+		if x.s.full() && !x.makeRoom() {
 			return next, ErrAborted
 		}
-		n, payload := len(x.s.Messages), x.s.Payload
+		n := x.s.Len()
 		row := x.sc.Row()
 		row.Table = p.keyed
 		if x.snapshot == nil {
@@ -161,7 +162,7 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 			err = x.snapshotChange(row, p)
 		}
 		if err != nil {
-			x.s.Messages, x.s.Payload = x.s.Messages[:n], payload // never send part of a change
+			x.s.Truncate(n) // never send part of a change
 			explainGenerated(err, e)
 			if p.replay.mayFail() {
 				err = replayConflict(err)
@@ -171,7 +172,7 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 			}
 			return next, err
 		}
-		if len(x.s.Messages) == n {
+		if x.s.Len() == n {
 			part.Dropped++
 		}
 		if x.counter != nil {
@@ -200,8 +201,8 @@ func prefetch(raw []byte) (sum byte) {
 
 // end marks the end of a source transaction.
 func (x *Writer) end() {
-	if n := len(x.s.Messages); n > 0 {
-		x.s.Messages[n-1].More = false
+	if n := x.s.Len(); n > 0 {
+		x.s.At(n - 1).Info().More = false
 	} else {
 		x.s.Ended = true
 	}
@@ -209,9 +210,8 @@ func (x *Writer) end() {
 
 // makeRoom replaces a full slab. It returns false if the output is closed.
 func (x *Writer) makeRoom() bool {
-	if len(x.s.Messages) == 0 { // all of it was already published
-		x.s.buf, x.s.hdrs = x.s.buf[:0], x.s.hdrs[:0]
-		x.txn, x.at, x.about = nil, nil, nil
+	if x.s.Len() == 0 { // all of it was already published
+		x.s.Values = x.s.Values[:0]
 		return true
 	}
 	if x.s = nil; !x.out.Emit() {
@@ -234,5 +234,10 @@ const largeRaw = 1 << 20
 func (x *Writer) release() {
 	x.buffers = ruleBuffers{}
 	x.sc, x.old, x.new, x.merged = event.Scanner{}, event.Row{}, event.Row{}, nil
-	x.txn, x.at, x.gtid, x.commit, x.pos, x.seq, x.row, x.about, x.tables = nil, nil, nil, nil, nil, nil, nil, nil, nil
+	x.txn = nil
+	x.at = nil
+	x.about = nil
+	x.keys = nil
+	x.text = nil
+	x.tables = nil
 }

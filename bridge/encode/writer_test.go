@@ -319,9 +319,9 @@ func TestLargeEventSpansSlabsI9(t *testing.T) {
 		t.Fatal(err)
 	}
 	slab, next := new(Slab), int64(1001)
-	_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{slab, func(m *sink.Message) {
-		if len(slab.buf) > slabBytes+1000 || m.Sequence != next {
-			t.Fatalf("sequence %d in a slab of %d bytes, want %d", m.Sequence, len(slab.buf), next)
+	_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{slab, new(sink.Message), func(m *sink.Message) {
+		if len(slab.Values) > slabBytes+1000 || m.Sequence != next {
+			t.Fatalf("sequence %d in a slab of %d bytes, want %d", m.Sequence, len(slab.Values), next)
 		}
 		next++
 	}})

@@ -56,7 +56,7 @@ func (c loginCase) run(t *testing.T, topic string) {
 	noError(t, err)
 	r := sinktest.NewRecorder(nil)
 	for sequence := int64(1); sequence <= 16; sequence++ {
-		_, err := s.Publish(ctx, sinktest.Messages(r, topic, 0, sequence, 1))
+		_, err := s.Publish(ctx, sink.NewSlab(sinktest.Messages(r, topic, 0, sequence, 1)...))
 		noError(t, err)
 		noError(t, s.Flush(ctx))
 		time.Sleep(tokenLifetime / 10)

@@ -397,7 +397,7 @@ func TestNobodyReads(t *testing.T) {
 	p.fd, _ = unix.Open("/dev/null", unix.O_RDONLY, 0)
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, "t", 0, 1, 3)
-	if _, err := s.Publish(within(t), msgs); err != nil {
+	if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.Wait(within(t), 3); err != nil {
@@ -406,7 +406,7 @@ func TestNobodyReads(t *testing.T) {
 	if _, err := r.Result(&msgs[0]); !errors.Is(err, syscall.EPIPE) || !strings.Contains(err.Error(), errcode.FileNoReader.Tag()) {
 		t.Fatal(err)
 	}
-	if n, err := s.Publish(within(t), sinktest.Messages(r, "t", 0, 4, 1)); n != 0 || !errors.Is(err, syscall.EPIPE) {
+	if n, err := s.Publish(within(t), sink.NewSlab(sinktest.Messages(r, "t", 0, 4, 1)...)); n != 0 || !errors.Is(err, syscall.EPIPE) {
 		t.Fatalf("%d, %v", n, err)
 	}
 }
@@ -421,7 +421,7 @@ func writeToStdout() {
 	r := sinktest.NewRecorder(nil)
 	for seq := int64(1); seq < 100_000; seq += 100 {
 		msgs := sinktest.Messages(r, "t", 0, seq, 100)
-		if _, err = s.Publish(context.Background(), msgs); err != nil {
+		if _, err = s.Publish(context.Background(), sink.NewSlab(msgs...)); err != nil {
 			break
 		}
 	}
@@ -474,7 +474,7 @@ func BenchmarkPublish(b *testing.B) {
 					m := &msgs[i]
 					m.Topic, m.Sequence, m.Key, m.Value, m.Owner = "shop.orders", int64(n+i), value[:8], value, nobody{}
 				}
-				if _, err := s.Publish(context.Background(), msgs); err != nil {
+				if _, err := s.Publish(context.Background(), sink.NewSlab(msgs...)); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
@@ -31,7 +32,7 @@ func TestFullDisk(t *testing.T) {
 	r := sinktest.NewRecorder(nil)
 	const n = 600 // of about 170 bytes
 	msgs := sinktest.Messages(r, "t", 0, 1, n)
-	if _, err := s.Publish(within(t), msgs); err != nil {
+	if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	for s.Status().Err == nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
@@ -30,7 +31,7 @@ func publishOne(t *testing.T, s *Sink, sequence int64) error {
 	t.Helper()
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, "t", 0, sequence, 1)
-	_, err := s.Publish(within(t), msgs)
+	_, err := s.Publish(within(t), sink.NewSlab(msgs...))
 	must(t, err)
 	must(t, s.Flush(within(t)))
 	_, err = r.Result(&msgs[0])

@@ -47,7 +47,7 @@ var errClosed = errors.New("file: the sink is closed")
 
 // item is an accepted message whose line waits.
 type item struct {
-	m    *sink.Message
+	m    sink.Ref
 	size int64
 	end  int // of its line in the buffer
 }
@@ -139,12 +139,14 @@ func (s *Sink) Partitions(ctx context.Context, topic string) (int32, error) {
 }
 
 // Publish implements sink.Sink.
-func (s *Sink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *Sink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := range msgs {
-		m := &msgs[i]
-		size := int64(m.Size())
+	var view sink.Message
+	count := slab.Len()
+	for i := range count {
+		m := slab.At(i).Decode(&view)
+		size := int64(slab.At(i).Size())
 		if s.full(size) {
 			s.wakeWriter()
 			if err := s.await(ctx, func() bool { return s.err != nil || !s.full(size) }); err != nil {
@@ -165,12 +167,12 @@ func (s *Sink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
 		} else {
 			s.lines = appendLine(s.lines, m)
 		}
-		s.items = append(s.items, item{m, size, len(s.lines)})
+		s.items = append(s.items, item{slab.At(i), size, len(s.lines)})
 		s.msgs++
 		s.bytes += size
 	}
 	s.wakeWriter()
-	return len(msgs), nil
+	return count, nil
 }
 
 // full reports whether n more bytes would exceed the bound (I9). s.mu is held.
@@ -220,12 +222,13 @@ func (s *Sink) abandon(err error) {
 // finish reports items as done.
 func (s *Sink) finish(items []item, err error) {
 	bytes := int64(0)
+	done := sink.Completion{Err: err}
 	for i := range items {
 		bytes += items[i].size
-		m := items[i].m
-		items[i].m = nil
-		m.Done(err)
+		done.Add(items[i].m)
+		items[i].m = sink.Ref{}
 	}
+	done.Flush()
 	s.mu.Lock()
 	s.msgs -= int64(len(items))
 	s.bytes -= bytes

@@ -22,7 +22,7 @@ func TestStatusShowsTheWaitForAPipe(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close(t.Context())
-		if _, err := s.Publish(t.Context(), []sink.Message{{Topic: "t", Value: []byte("{}"), Owner: ignoredReceipts{}}}); err != nil {
+		if _, err := s.Publish(t.Context(), sink.NewSlab([]sink.Message{{Topic: "t", Value: []byte("{}"), Owner: ignoredReceipts{}}}...)); err != nil {
 			t.Fatal(err)
 		}
 		if synctest.Wait(); !s.Status().Waiting {

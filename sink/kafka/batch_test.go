@@ -12,7 +12,7 @@ import (
 func entriesOf(msgs []sink.Message) []wire.Entry {
 	es := make([]wire.Entry, len(msgs))
 	for i := range msgs {
-		es[i] = wire.NewEntry(&msgs[i], msgs[i].Size())
+		es[i] = wire.NewEntry(sink.NewSlab(msgs[i]).At(0), msgs[i].Size())
 	}
 	return es
 }
@@ -31,6 +31,7 @@ func BenchmarkAppendBatch(b *testing.B) {
 	for _, codec := range []string{"none", "snappy", "lz4", "zstd", "gzip"} {
 		b.Run(codec, func(b *testing.B) {
 			msgs := benchMessages(nil, "t", 1, 2000)
+			slab := sink.NewSlab(msgs...)
 			c := mustCompressor(b, codec)
 			es := make([]wire.Entry, len(msgs))
 			var buf, scratch []byte
@@ -38,7 +39,7 @@ func BenchmarkAppendBatch(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				for i := range msgs {
-					es[i] = wire.NewEntry(&msgs[i], msgs[i].Size())
+					es[i] = wire.NewEntry(slab.At(i), slab.At(i).Size())
 				}
 				if buf, scratch, err = wire.AppendBatch(buf[:0], wire.BatchParams{}, es, c, scratch); err != nil {
 					b.Fatal(err)

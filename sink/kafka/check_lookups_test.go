@@ -33,7 +33,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 			t.Errorf("topics %q: %+v", topics, found)
 		}
 	}
-	if _, err := s.Publish(ctx, numbered(new(fates), "existing", 1, 0, 1)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(new(fates), "existing", 1, 0, 1)...)); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the advice of a running sink", func() bool { return strings.Contains(fmt.Sprint(s.Status()), "advertised.listeners") })

@@ -109,7 +109,7 @@ func (ct *commitTracker) replayed() func() bool {
 }
 
 // record returns the cursor record for a commit up to m.
-func (ct *commitTracker) record(topic string, m messageSeq) *sink.Message {
+func (ct *commitTracker) record(topic string, m messageSeq) sink.Ref {
 	ct.mu.Lock()
 	r := cursorRecord{Version: cursorVersion, Generation: ct.state.Generation, Owner: ct.owner, Time: time.Now().UnixMilli()}
 	ct.mu.Unlock()
@@ -120,5 +120,5 @@ func (ct *commitTracker) record(topic string, m messageSeq) *sink.Message {
 	if err != nil {
 		panic(err)
 	}
-	return &sink.Message{Topic: topic, Key: cursorKey, Value: b}
+	return sink.NewSlab(sink.Message{Topic: topic, Key: cursorKey, Value: b}).At(0)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 // TestConfirmedMessagesAreNotStoredAgain: an unsendable message ends one session after another, and
@@ -27,13 +29,13 @@ func TestConfirmedMessagesAreNotStoredAgain(t *testing.T) {
 		var f, g fates
 		msgs, others := numbered(&f, "shop", 2, 0, 10), numbered(&g, "other", 2, 0, 10)
 		msgs[6].Value = append(bytes.Repeat([]byte("0"), large), '6')
-		if _, err := s.Publish(ctx, others); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(others...)); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Flush(ctx); err != nil {
 			t.Fatal(err)
 		}
-		_, _ = s.Publish(ctx, msgs) // fails when the large one has failed by now
+		_, _ = s.Publish(ctx, sink.NewSlab(msgs...)) // fails when the large one has failed by now
 		if err := s.Flush(ctx); err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,7 @@ func roundTripThrough(t *testing.T, o Options, opts ...kgo.Opt) {
 		t.Fatal(err)
 	}
 	var f fates
-	if _, err := s.Publish(ctx, numbered(&f, "shop", 2, 0, 500)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 2, 0, 500)...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -89,7 +89,7 @@ func TestTLSAndSASL(t *testing.T) {
 				t.Fatalf("Partitions = %d, %v", n, err)
 			}
 			var f fates
-			if _, err := s.Publish(ctx, numbered(&f, "shop", 2, 0, 100)); err != nil {
+			if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 2, 0, 100)...)); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Flush(ctx); err != nil {

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 func fakeCluster(t testing.TB, opts ...kfake.Opt) *kfake.Cluster {
@@ -100,7 +102,7 @@ func TestPublishFlushClose(t *testing.T) {
 	var f fates
 	const total = 20000
 	for i := 0; i < total; i += 100 {
-		if k, err := s.Publish(ctx, numbered(&f, "shop", 6, i, 100)); err != nil || k != 100 {
+		if k, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 6, i, 100)...)); err != nil || k != 100 {
 			t.Fatalf("Publish = %d, %v", k, err)
 		}
 	}

@@ -128,7 +128,7 @@ func TestFaultsLoseNothing(t *testing.T) {
 				rnd := rand.New(rand.NewPCG(1, uint64(inflight)))
 				for i := 0; i < total; {
 					n := min(1+rnd.IntN(200), total-i)
-					if k, err := s.Publish(ctx, numbered(&f, "shop", 6, i, n)); err != nil || k != n {
+					if k, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 6, i, n)...)); err != nil || k != n {
 						t.Fatalf("Publish = %d, %v", k, err)
 					}
 					i += n
@@ -183,7 +183,7 @@ func TestFirstBatchAlone(t *testing.T) {
 		return b.FirstSequence == 0
 	}})
 	var f fates
-	if _, err := s.Publish(ctx, numbered(&f, "shop", 1, 0, 500)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 1, 0, 500)...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -212,7 +212,7 @@ func TestFatalCodesEndTheSession(t *testing.T) {
 			}
 			cl.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "shop", Partitions: []int32{1}, Err: e})
 			var f fates
-			n, _ := s.Publish(ctx, numbered(&f, "shop", 4, 0, 2000))
+			n, _ := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 4, 0, 2000)...))
 			if err := s.Flush(ctx); err != nil {
 				t.Fatal(err)
 			}
@@ -224,7 +224,7 @@ func TestFatalCodesEndTheSession(t *testing.T) {
 			if !errors.As(errs[0], &code) || code.Code != e.Code || !strings.Contains(errs[0].Error(), "shop partition 1") {
 				t.Errorf("error %v", errs[0])
 			}
-			if k, err := s.Publish(ctx, numbered(&f, "shop", 4, 0, 1)); k != 0 || err == nil {
+			if k, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 4, 0, 1)...)); k != 0 || err == nil {
 				t.Errorf("Publish after the failure = %d, %v", k, err)
 			}
 			if s.Status().Err == nil {
@@ -234,7 +234,7 @@ func TestFatalCodesEndTheSession(t *testing.T) {
 				t.Fatal(err)
 			}
 			var g fates
-			if k, err := s.Publish(ctx, numbered(&g, "shop", 4, 0, 2000)); k != 2000 || err != nil {
+			if k, err := s.Publish(ctx, sink.NewSlab(numbered(&g, "shop", 4, 0, 2000)...)); k != 2000 || err != nil {
 				t.Fatalf("Publish after Reset = %d, %v", k, err)
 			}
 			if err := s.Flush(ctx); err != nil {
@@ -257,7 +257,7 @@ func TestDuplicateIsDone(t *testing.T) {
 	}
 	cl.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.DuplicateSequenceNumber})
 	var f fates
-	if _, err := s.Publish(ctx, numbered(&f, "shop", 1, 0, 1)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 1, 0, 1)...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -298,7 +298,7 @@ func TestTooLargeIsHalved(t *testing.T) {
 			}
 			var f fates
 			const total = 3000
-			if _, err := s.Publish(ctx, numbered(&f, "shop", 2, 0, total)); err != nil {
+			if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 2, 0, total)...)); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Flush(ctx); err != nil {
@@ -328,7 +328,7 @@ func TestSingleMessageTooLarge(t *testing.T) {
 	var f fates
 	msgs := numbered(&f, "shop", 1, 0, 10)
 	msgs[6].Value = make([]byte, 6000)
-	n, _ := s.Publish(ctx, msgs) // fails when the large one has failed by now
+	n, _ := s.Publish(ctx, sink.NewSlab(msgs...)) // fails when the large one has failed by now
 	if err := s.Flush(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -361,7 +361,7 @@ func TestTopics(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 		var f fates
-		if n, err := s.Publish(ctx, numbered(&f, "missing", 1, 0, 1)); n != 0 || !errors.Is(err, ErrNoTopic) {
+		if n, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "missing", 1, 0, 1)...)); n != 0 || !errors.Is(err, ErrNoTopic) {
 			t.Errorf("Publish = %d, %v", n, err)
 		}
 	})
@@ -410,7 +410,7 @@ func TestTopics(t *testing.T) {
 		var f fates
 		msgs := numbered(&f, "created", 1, 0, 3)
 		msgs[1].Partition = 5
-		if n, err := s.Publish(ctx, msgs); n != 1 || err == nil {
+		if n, err := s.Publish(ctx, sink.NewSlab(msgs...)); n != 1 || err == nil {
 			t.Errorf("Publish = %d, %v", n, err)
 		}
 		if err := s.Flush(ctx); err != nil { // the accepted message may be in flight
@@ -431,7 +431,7 @@ func TestPartitionsChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	var f fates
-	if _, err := s.Publish(ctx, numbered(&f, "shop", 3, 0, 10)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 3, 0, 10)...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -447,7 +447,7 @@ func TestPartitionsChanged(t *testing.T) {
 	for ctx.Err() == nil && !errors.Is(s.Status().Err, ErrPartitionsChanged) {
 		time.Sleep(5 * time.Millisecond)
 	}
-	_, err := s.Publish(ctx, numbered(&f, "shop", 3, 10, 1))
+	_, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 3, 10, 1)...))
 	if !errors.Is(err, ErrPartitionsChanged) || !strings.Contains(err.Error(), "from 3 to 5") || !strings.Contains(err.Error(), "shop") {
 		t.Fatalf("error %v", err)
 	}
@@ -498,13 +498,13 @@ func TestBrokerComesLate(t *testing.T) {
 		}
 		cancel()
 	}()
-	n, err := s.Publish(some, msgs)
+	n, err := s.Publish(some, sink.NewSlab(msgs...))
 	<-blocked
 	if n != 100 || !errors.Is(err, context.Canceled) {
 		t.Fatalf("Publish = %d, %v; status %+v", n, err, s.Status())
 	}
 	stalled.Store(false)
-	if k, err := s.Publish(ctx, msgs[n:]); k != len(msgs)-n || err != nil {
+	if k, err := s.Publish(ctx, sink.NewSlab(msgs[n:]...)); k != len(msgs)-n || err != nil {
 		t.Fatalf("Publish = %d, %v", k, err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -549,7 +549,7 @@ func TestFrozenLeader(t *testing.T) {
 	}
 	var f fates
 	publish := func(first, n int) {
-		if _, err := s.Publish(ctx, numbered(&f, "shop", 1, first, n)); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 1, first, n)...)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -580,7 +580,7 @@ func TestUnansweredBatchNamesItsBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	freeze(cl, kmsg.Produce, func() bool { return true }) // metadata requests still succeed
-	if _, err := s.Publish(ctx, numbered(new(fates), "shop", 1, 0, 1)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(new(fates), "shop", 1, 0, 1)...)); err != nil {
 		t.Fatal(err)
 	}
 	want := "(" + cl.ListenAddrs()[0] + ") has not responded"

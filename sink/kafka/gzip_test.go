@@ -44,7 +44,7 @@ func publishLarge(t *testing.T, cl *kfake.Cluster, delivery string, value []byte
 	var f fates
 	msgs := numbered(&f, "shop", 1, 0, 10)
 	msgs[6].Value = value
-	_, _ = s.Publish(ctx, msgs) // it fails if the large one has failed by now
+	_, _ = s.Publish(ctx, sink.NewSlab(msgs...)) // it fails if the large one has failed by now
 	if err := s.Flush(ctx); err != nil {
 		t.Fatal(err)
 	}

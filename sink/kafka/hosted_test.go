@@ -32,7 +32,7 @@ func publishAll(t *testing.T, s *Sink, msgs []sink.Message) {
 		msgs[i].Owner = &f
 	}
 	ctx := ctxFor(t, time.Minute)
-	_, err := s.Publish(ctx, msgs)
+	_, err := s.Publish(ctx, sink.NewSlab(msgs...))
 	if err == nil {
 		err = s.Flush(ctx)
 	}

@@ -70,7 +70,7 @@ func TestCompressions(t *testing.T) {
 			}
 			var f fates
 			const total = 5000
-			if _, err := s.Publish(ctx, numbered(&f, topic, 3, 0, total)); err != nil {
+			if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, topic, 3, 0, total)...)); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Flush(ctx); err != nil {
@@ -96,7 +96,7 @@ func TestLargeMessages(t *testing.T) {
 	var f fates
 	msgs := numbered(&f, topic, 1, 0, 3)
 	msgs[1].Value = []byte(strings.Repeat("compressible ", 400_000))
-	if _, err := s.Publish(ctx, msgs); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -110,7 +110,7 @@ func TestLargeMessages(t *testing.T) {
 		msgs = numbered(&g, topic, 1, 3, 1)
 		msgs[0].Value = make([]byte, size)
 		rand.NewChaCha8([32]byte{}).Read(msgs[0].Value) //nolint:errcheck // cannot fail
-		if _, err := s.Publish(ctx, msgs); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(msgs...)); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Flush(ctx); err != nil {
@@ -136,7 +136,7 @@ func TestLargeMessages(t *testing.T) {
 	msgs = numbered(&g, topic, 1, 3, 1)
 	msgs[0].Value = make([]byte, 1_100_000)
 	rand.NewChaCha8([32]byte{}).Read(msgs[0].Value) //nolint:errcheck // cannot fail
-	if _, err := s.Publish(ctx, msgs); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -150,7 +150,7 @@ func TestLargeMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	var h fates
-	if _, err := s.Publish(ctx, numbered(&h, topic, 1, 4, 3000)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(&h, topic, 1, 4, 3000)...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -224,7 +224,7 @@ func TestThreeBrokers(t *testing.T) {
 					default:
 					}
 					n := 1 + rnd.IntN(100)
-					if _, err := s.Publish(ctx, numbered(&f, topic, 6, total, n)); err != nil {
+					if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, topic, 6, total, n)...)); err != nil {
 						done <- err
 						return
 					}
@@ -303,7 +303,7 @@ func TestOneBrokerKilled(t *testing.T) {
 			default:
 			}
 			n := int(total.Load())
-			if _, err := s.Publish(ctx, numbered(&f, topic, 3, n, 50)); err != nil {
+			if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, topic, 3, n, 50)...)); err != nil {
 				done <- err
 				return
 			}
@@ -454,7 +454,7 @@ func TestSecurity(t *testing.T) {
 					total := 0
 					publish := func() {
 						t.Helper()
-						if _, err := s.Publish(ctx, numbered(&f, topic, 2, total, 20)); err != nil {
+						if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, topic, 2, total, 20)...)); err != nil {
 							t.Fatal(err)
 						}
 						total += 20
@@ -509,9 +509,9 @@ func TestSecurity(t *testing.T) {
 			}
 		}
 		var f fates
-		_, err := s.Publish(ctx, numbered(&f, topic, 2, 0, 1))
+		_, err := s.Publish(ctx, sink.NewSlab(numbered(&f, topic, 2, 0, 1)...))
 		for err == nil && ctx.Err() == nil {
-			_, err = s.Publish(ctx, numbered(&f, topic, 2, 0, 1))
+			_, err = s.Publish(ctx, sink.NewSlab(numbered(&f, topic, 2, 0, 1)...))
 		}
 		if !strings.Contains(err.Error(), "kafka-acls.sh") {
 			t.Errorf("error %v", err)
@@ -637,7 +637,7 @@ func BenchmarkBroker(b *testing.B) {
 				c0, t0 := cpuSeconds(), time.Now()
 				b.StartTimer()
 				for i := 0; i < len(msgs); i += 500 {
-					if _, err := s.Publish(ctx, msgs[i:min(i+500, len(msgs))]); err != nil {
+					if _, err := s.Publish(ctx, sink.NewSlab(msgs[i:min(i+500, len(msgs))]...)); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -709,7 +709,7 @@ func latency(b *testing.B, s *Sink) {
 		for i := range msgs {
 			<-tick.C
 			msgs[i].Time = time.Now().UnixNano() // here only, the clock of this test
-			if _, err := s.Publish(ctx, msgs[i:i+1]); err != nil {
+			if _, err := s.Publish(ctx, sink.NewSlab(msgs[i:i+1]...)); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -760,7 +760,7 @@ func BenchmarkManyLanes(b *testing.B) {
 		var c completions
 		msgs := numbered(&c, topic, int32(partitions), first, n)
 		for i := 0; i < len(msgs); i += 500 {
-			if _, err := s.Publish(ctx, msgs[i:min(i+500, len(msgs))]); err != nil {
+			if _, err := s.Publish(ctx, sink.NewSlab(msgs[i:min(i+500, len(msgs))]...)); err != nil {
 				b.Fatal(err)
 			}
 		}

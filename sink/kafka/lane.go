@@ -33,8 +33,12 @@ type messageSeq struct {
 	set      bool
 }
 
+func seqOf(m sink.Ref) messageSeq {
+	return messageSeq{m.Info().Sequence, m.Info().SubIndex, true}
+}
+
 // covers says whether m comes no later than k.
-func (k messageSeq) covers(m *sink.Message) bool {
+func (k messageSeq) covers(m *sink.Info) bool {
 	return k.set && (m.Sequence < k.sequence || m.Sequence == k.sequence && m.SubIndex <= k.sub)
 }
 

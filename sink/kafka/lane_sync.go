@@ -335,8 +335,9 @@ func (l *lane) apply(v verdict, end int64, searchErr error) ([]wire.Entry, error
 
 // isNew reports whether m was committed after the latest crash. A wrong clock
 // loses nothing: the message is sent, and the broker rejects a duplicate.
-func (ses *session) isNew(m *sink.Message) bool {
-	return m.Time > ses.recoveredAt && m.Time < time.Now().Add(resendWindow).UnixMilli()
+func (ses *session) isNew(m sink.Ref) bool {
+	committed := m.Info().Time
+	return committed > ses.recoveredAt && committed < time.Now().Add(resendWindow).UnixMilli()
 }
 
 // firstNew returns the number of the first queued message that no crashed run
@@ -447,8 +448,8 @@ func (l *lane) verify() error {
 	return nil
 }
 
-func (l *lane) verifyOne(m *sink.Message) error {
-	c := &l.seq.check
+func (l *lane) verifyOne(ref sink.Ref) error {
+	c, m := &l.seq.check, ref.Info()
 	if m.Sequence == c.seq && m.SubIndex == c.sub {
 		return nil
 	}
@@ -458,14 +459,14 @@ func (l *lane) verifyOne(m *sink.Message) error {
 }
 
 // publishSequenced publishes and counts messages. Those already stored complete at once.
-func (s *Sink) publishSequenced(ctx context.Context, ses *session, msgs []sink.Message) (int, error) {
+func (s *Sink) publishSequenced(ctx context.Context, ses *session, slab *sink.Slab) (int, error) {
 	if !ses.opened {
 		ses.opened = true
 		s.sequences.restart()
 	}
 	s.runs = s.runs[:0]
-	var skipped []*sink.Message
-	n, err := s.publish(ctx, ses, msgs, func(l *lane, m *sink.Message) (bool, error) {
+	var skipped []sink.Ref
+	n, err := s.publish(ctx, ses, slab, func(l *lane, m sink.Ref) (bool, error) {
 		q := l.seq
 		number := l.number + int64(l.queue.Len())
 		if q.assumed && number < q.stored && ses.isNew(m) {
@@ -489,8 +490,10 @@ func (s *Sink) publishSequenced(ctx context.Context, ses *session, msgs []sink.M
 		return stored, nil
 	})
 	s.sequences.publish(s.runs)
+	var done sink.Completion
 	for _, m := range skipped {
-		m.Done(nil)
+		done.Add(m)
 	}
+	done.Flush()
 	return n, err
 }

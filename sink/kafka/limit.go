@@ -53,7 +53,7 @@ func (s *Sink) mayPublish() bool {
 
 // recordTooLarge returns the error for a batch of one message that has size bytes as sent.
 func (ses *session) recordTooLarge(bt *producerBatch, size int) error {
-	l, m := bt.l, bt.entries[0].Message
+	l, m := bt.l, bt.entries[0].Message.Info()
 	excess := &sink.Excess{Size: size, Rejects: atLeastAsLarge(l.id(), size, ses.s.compressorsFor(bt))}
 	limit := "max.message.bytes is unknown without the DescribeConfigs permission"
 	needed := size
@@ -79,9 +79,9 @@ func (ses *session) recordTooLarge(bt *producerBatch, size int) error {
 
 // atLeastAsLarge returns sink.Excess.Rejects. It covers only the rejected message's
 // partition, because others may have stored later messages under an earlier limit.
-func atLeastAsLarge(id wire.PartitionID, rejected int, compressors *wire.Compressors) func(*sink.Message) (int, bool) {
-	return func(m *sink.Message) (int, bool) {
-		if m.Partition != id.Partition || m.Topic != id.Topic || m.Framed() < rejected {
+func atLeastAsLarge(id wire.PartitionID, rejected int, compressors *wire.Compressors) func(sink.Ref) (int, bool) {
+	return func(m sink.Ref) (int, bool) {
+		if m.Info().Partition != id.Partition || m.Topic() != id.Topic || m.Framed() < rejected {
 			return 0, false
 		}
 		if m.Size() > wire.MaxPayload {

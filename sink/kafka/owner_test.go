@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 // TestOwnerI8: a sink whose owner has lost the lease sends nothing more, on the connection that it has or on another, and says why.
@@ -31,7 +33,7 @@ func TestOwnerI8(t *testing.T) {
 			sent := 0
 			publish := func() (ok int, errs []error) {
 				var f fates
-				_, _ = s.Publish(ctx, numbered(&f, "shop", 2, sent, 10)) // fails when the session has failed by now
+				_, _ = s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 2, sent, 10)...)) // fails when the session has failed by now
 				if err := s.Flush(ctx); err != nil {
 					t.Fatal(err)
 				}

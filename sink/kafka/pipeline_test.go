@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -17,7 +18,7 @@ func TestOnlyABacklogIsPipelined(t *testing.T) {
 	ctx, next := ctxFor(t, patience), 0
 	var f fates
 	publish := func(n int) {
-		_, err := s.Publish(ctx, numbered(&f, "shop", 1, next, n))
+		_, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 1, next, n)...))
 		must(t, err)
 		next += n
 	}
@@ -58,7 +59,7 @@ func TestLargeRequestsAreCompressedInParallel(t *testing.T) {
 		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Compression: codec})
 		var f fates
 		ctx := ctxFor(t, patience)
-		_, err := s.Publish(ctx, numbered(&f, "shop", partitions, 0, total))
+		_, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", partitions, 0, total)...))
 		must(t, err)
 		must(t, s.Flush(ctx))
 		verify(t, readAll(t, cl.ListenAddrs(), "shop", total), total)

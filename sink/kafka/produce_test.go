@@ -56,7 +56,7 @@ func FuzzHandle(f *testing.F) {
 			}
 			ses.msgs++
 			ses.bytes += int64(msgs[i].Size())
-			l.enqueue(wire.NewEntry(&msgs[i], msgs[i].Size()))
+			l.enqueue(wire.NewEntry(sink.NewSlab(msgs[i]).At(0), msgs[i].Size()))
 			l.lead(br)
 		}
 		r := p.take()

@@ -115,7 +115,7 @@ func (d *driver) send(n int, committed int64) error {
 	for i := range msgs {
 		msgs[i].Time = committed
 	}
-	_, err := d.s.Publish(ctx, msgs)
+	_, err := d.s.Publish(ctx, sink.NewSlab(msgs...))
 	err = cmp.Or(err, d.s.Flush(ctx))
 	_, errs := f.count()
 	if err = cmp.Or(err, cmp.Or(errs...)); err == nil {

@@ -29,7 +29,7 @@ func TestRefusedAndKilled(t *testing.T) {
 				msgs[i].Value = append(msgs[i].Value, bytes.Repeat([]byte(" "), 60_000)...)
 			}
 		}
-		if _, err := s.Publish(ctx, msgs); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(msgs...)); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Flush(ctx); err != nil {

@@ -54,7 +54,7 @@ func TestMessageAboveTheRequestLimitIsNamed(t *testing.T) {
 	s := newSink(t, at([]string{g.Addr}))
 	msgs := numbered(new(fates), "shop", 1, 0, 1)
 	msgs[0].Key = make([]byte, 60_000)
-	_, err := s.Publish(ctxFor(t, patience), msgs)
+	_, err := s.Publish(ctxFor(t, patience), sink.NewSlab(msgs...))
 	must(t, err)
 	eventually(t, "advice about the size", func() bool { return strings.Contains(fmt.Sprint(s.Status().Err), "max_message_bytes") })
 	must(t, s.Reset(ctxFor(t, patience)))

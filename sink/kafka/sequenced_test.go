@@ -49,7 +49,7 @@ func replays(t *testing.T, o Options, topic string, parts int32, total int, seed
 		last := attempt > 60
 		for next < total && (last || rnd.IntN(12) > 0) {
 			n := min(1+rnd.IntN(150), total-next)
-			if _, err := s.Publish(ctx, numbered(&f, topic, parts, next, n)); err != nil {
+			if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, topic, parts, next, n)...)); err != nil {
 				return err
 			}
 			next += n
@@ -201,14 +201,14 @@ func TestGuardsMatter(t *testing.T) {
 		}
 		state := s.AppendState(nil)
 		var f fates
-		if _, err := s.Publish(ctx, msgs(&f, 0, 100)); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(msgs(&f, 0, 100)...)); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Close(ctx); err != nil { // some may be stored
 			t.Fatal(err)
 		}
 		s = newSequenced(t, at(cl.ListenAddrs()), state, sink.Same)
-		if _, err := s.Publish(ctx, msgs(&f, 0, 100)); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(msgs(&f, 0, 100)...)); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Flush(ctx); err != nil {
@@ -217,7 +217,7 @@ func TestGuardsMatter(t *testing.T) {
 		// The cursor says 50, the state 0.
 		s2 := newSequenced(t, at(cl.ListenAddrs()), state, sink.Same)
 		var g fates
-		_, err := s2.Publish(ctx, msgs(&g, 50, 100))
+		_, err := s2.Publish(ctx, sink.NewSlab(msgs(&g, 50, 100)...))
 		if err == nil {
 			err = s2.Flush(ctx)
 		}
@@ -245,7 +245,7 @@ func firstError(t *testing.T, s *Sink, topic string, parts int32, first, n int) 
 		return err
 	}
 	var f fates
-	if _, err := s.Publish(ctx, numbered(&f, topic, parts, first, n)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, topic, parts, first, n)...)); err != nil {
 		return err
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -620,7 +620,7 @@ func TestRecreatedTopicIsExplainedFromTheStart(t *testing.T) {
 	ctx := ctxFor(t, patience)
 	var f fates
 	publish := func(first int) {
-		if _, err := s.Publish(ctx, numbered(&f, "shop", 1, first, 5)); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(numbered(&f, "shop", 1, first, 5)...)); err != nil {
 			t.Fatal(err)
 		}
 	}

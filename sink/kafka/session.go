@@ -125,19 +125,16 @@ func (ses *session) done(entries []wire.Entry, err error) {
 		return
 	}
 	n, size := int64(len(entries)), int64(0)
-	for i := range entries {
-		if entries[i].Message.Owner == nil { // cursor records are not counted
+	done := sink.Completion{Err: err}
+	for _, e := range entries {
+		if !e.Message.HasOwner() { // cursor records are not counted
 			n--
 			continue
 		}
-		size += int64(entries[i].Payload)
+		size += int64(e.Payload)
+		done.Add(e.Message)
 	}
-	// A separate loop, so that the cache misses above overlap.
-	for i := range entries {
-		if m := entries[i].Message; m.Owner != nil {
-			m.Done(err)
-		}
-	}
+	done.Flush()
 	ses.mu.Lock()
 	ses.msgs -= n
 	ses.bytes -= size

@@ -27,8 +27,7 @@ func (ses *session) settle(bt *producerBatch, a *wire.ProduceResult) (acked bool
 		}
 		// That sequence covers all earlier messages, so none of them may be in doubt.
 		if l.t.confirmed != nil && (len(l.retry) == 0 || l.retry[0].first > bt.first) {
-			m := bt.entries[len(bt.entries)-1].Message
-			l.t.confirmed[l.partition] = messageSeq{m.Sequence, m.SubIndex, true}
+			l.t.confirmed[l.partition] = seqOf(bt.entries[len(bt.entries)-1].Message)
 		}
 		if l.err != nil && len(l.retry) == 0 {
 			l.trouble(nil)
@@ -94,7 +93,7 @@ func (ses *session) answerError(bt *producerBatch, a *wire.ProduceResult) error 
 		err = errcode.KafkaReplicasUnavailable.Errorf("%w: the leader is waiting for its replicas", err).
 			WithFix("if this persists, start the missing brokers and controllers")
 	case wire.CodeInvalidRecord, wire.CodeCorruptMessage:
-		if slices.ContainsFunc(bt.entries, func(e wire.Entry) bool { return e.Message.Key == nil }) {
+		if slices.ContainsFunc(bt.entries, func(e wire.Entry) bool { return !e.Message.HasKey() }) {
 			if a.Code == wire.CodeInvalidRecord {
 				bt.l.t.compacted.Store(true) // the policy has changed, or cannot be read
 			}

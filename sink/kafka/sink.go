@@ -118,28 +118,31 @@ func (s *Sink) session() (*session, error) {
 // Publish implements sink.Sink. It looks up topics that Partitions has not seen,
 // which blocks while the cluster is unreachable. A message for a partition that
 // does not exist ends the session.
-func (s *Sink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *Sink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
 	ses, err := s.session()
 	if err != nil {
 		return 0, err
 	}
 	if s.sequences != nil {
-		return s.publishSequenced(ctx, ses, msgs)
+		return s.publishSequenced(ctx, ses, slab)
 	}
 	if s.commits != nil {
-		return s.publishGrouped(ctx, ses, msgs)
+		return s.publishGrouped(ctx, ses, slab)
 	}
-	return s.publish(ctx, ses, msgs, nil)
+	return s.publish(ctx, ses, slab, nil)
 }
 
 // publish implements Publish within a session. If set, number is called for
 // each accepted message with the session's mu held. It returns true to take
 // ownership of the message.
-func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, number func(*lane, *sink.Message) (bool, error)) (int, error) {
+func (s *Sink) publish(ctx context.Context, ses *session, slab *sink.Slab, number func(*lane, sink.Ref) (bool, error)) (int, error) {
 	var t *topicLanes
+	count := slab.Len()
 	ses.mu.Lock()
-	for i := range msgs {
-		m := &msgs[i]
+	for i := range count {
+		m := slab.At(i)
+		r := m.Info()
+		topic := m.Topic()
 		size := m.Size()
 		if i&255 == 255 { // let the senders in
 			ses.mu.Unlock()
@@ -159,10 +162,10 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 			}
 			ses.mu.Lock()
 		}
-		if t == nil || t.t.name != m.Topic {
-			if t = ses.topics[m.Topic]; t == nil {
+		if t == nil || t.t.name != topic {
+			if t = ses.topics[topic]; t == nil {
 				ses.mu.Unlock()
-				known, err := s.topics.get(ctx, m.Topic)
+				known, err := s.topics.get(ctx, topic)
 				if err != nil {
 					if ctx.Err() == nil {
 						ses.fail(err)
@@ -173,7 +176,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 				t = ses.addTopic(known)
 			}
 		}
-		if m.Key == nil && t.t.compacted.Load() && s.topicAdmin.allowsEmptyKeys(m.Topic) {
+		if t.t.compacted.Load() && !m.HasKey() && s.topicAdmin.allowsEmptyKeys(topic) {
 			if err := ses.reportUnkept(ctx, t); err != nil {
 				ses.mu.Unlock()
 				if ctx.Err() == nil {
@@ -181,12 +184,12 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 				}
 				return i, err
 			}
-			m.Key = []byte{}
+			m.SetEmptyKey()
 		}
-		l, err := ses.lane(t, m.Partition)
+		l, err := ses.lane(t, r.Partition)
 		taken := false
 		if err == nil && size > wire.MaxPayload {
-			err = sink.TooLarge(m, errcode.KafkaMessageTooLarge.Errorf("kafka: %w (%d bytes, more than any broker accepts), topic %s", ErrRecordTooLarge, size, m.Topic).
+			err = sink.TooLarge(m.Decode(new(sink.Message)), errcode.KafkaMessageTooLarge.Errorf("kafka: %w (%d bytes, more than any broker accepts), topic %s", ErrRecordTooLarge, size, topic).
 				WithFix("set the sink's oversize policy"))
 		}
 		if err == nil && number != nil && ses.err == nil {
@@ -205,7 +208,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 		if taken {
 			continue
 		}
-		if l.stored.covers(m) {
+		if l.stored.covers(r) {
 			ses.mu.Unlock()
 			m.Done(nil)
 			ses.mu.Lock()
@@ -214,7 +217,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 		ses.msgs++
 		ses.bytes += int64(size)
 		if ses.txn != nil {
-			ses.txn.accept(l, wire.NewEntry(m, size), m.More)
+			ses.txn.accept(l, wire.NewEntry(m, size), r.More)
 			continue
 		}
 		l.enqueue(wire.NewEntry(m, size))
@@ -224,7 +227,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 	}
 	ses.wakeForBacklog()
 	ses.mu.Unlock()
-	return len(msgs), nil
+	return count, nil
 }
 
 // fits says whether a message of size bytes may be accepted now (I9). Caller holds mu.

@@ -26,7 +26,7 @@ func TestRestartWhileFollowersAreFrozen(t *testing.T) {
 
 	k.Pause(2)
 	k.Pause(3)
-	_, err := first.Publish(ctx, numbered(new(fates), topic, 1, 10, 4))
+	_, err := first.Publish(ctx, sink.NewSlab(numbered(new(fates), topic, 1, 10, 4)...))
 	must(t, err)
 	must(t, first.logs.conns.With(ctx, leader[0], func(c *wire.Conn) error {
 		for ; ; time.Sleep(10 * time.Millisecond) {

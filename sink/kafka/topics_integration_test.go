@@ -77,7 +77,7 @@ func TestDeletedTopicMattersOnlyWithMessages(t *testing.T) {
 	deleteTopic(t, k.Admin(), d.s, d.topic)
 	k.Topic(1) // the broker applies changes in order, so the old log is gone now
 	must(t, d.s.ses.refreshLeaders([]string{d.topic}))
-	_, err := d.s.Publish(t.Context(), numbered(new(fates), d.topic, 1, 5, 1))
+	_, err := d.s.Publish(t.Context(), sink.NewSlab(numbered(new(fates), d.topic, 1, 5, 1)...))
 	must(t, err)
 	eventually(t, "the error code", func() bool { return errcode.Of(d.s.Status().Err) == errcode.KafkaTopicDeleted })
 }
@@ -98,7 +98,7 @@ func TestTopicsThatMustNotBeCompacted(t *testing.T) {
 	}{{ddl, ""}, {d.topic, errcode.KafkaCompactedTopic}} {
 		d.s.KeepAllMessages(c.topic)
 		var f fates
-		_, err := d.s.Publish(ctx, []sink.Message{{Topic: c.topic, Value: []byte("no key"), Owner: &f}})
+		_, err := d.s.Publish(ctx, sink.NewSlab([]sink.Message{{Topic: c.topic, Value: []byte("no key"), Owner: &f}}...))
 		must(t, cmp.Or(err, d.s.Flush(ctx)))
 		if err := f.of[0]; errcode.Of(err) != c.want || c.want == "" && err != nil {
 			t.Errorf("topic %s: %v", c.topic, err)

@@ -123,7 +123,7 @@ func (t *transactor) enter(l *lane, e wire.Entry) {
 	t.join(l)
 	t.left++
 	t.bytes += int64(e.Payload)
-	t.entered = messageSeq{e.Message.Sequence, e.Message.SubIndex, true}
+	t.entered = seqOf(e.Message)
 	l.enqueue(e)
 	if !l.listed {
 		l.poke()
@@ -499,13 +499,13 @@ func (s *Sink) Finish(ctx context.Context) error {
 }
 
 // publishGrouped is Publish for transactional delivery.
-func (s *Sink) publishGrouped(ctx context.Context, ses *session, msgs []sink.Message) (int, error) {
+func (s *Sink) publishGrouped(ctx context.Context, ses *session, slab *sink.Slab) (int, error) {
 	t := ses.txn
 	if err := t.await(ctx); err != nil {
 		return 0, err
 	}
-	n, err := s.publish(ctx, ses, msgs, func(_ *lane, m *sink.Message) (bool, error) {
-		t.last = messageSeq{m.Sequence, m.SubIndex, true}
+	n, err := s.publish(ctx, ses, slab, func(_ *lane, m sink.Ref) (bool, error) {
+		t.last = seqOf(m)
 		s.commits.accept(t.last)
 		return false, nil
 	})

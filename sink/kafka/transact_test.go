@@ -168,7 +168,7 @@ func (r *replayer) session(ctx context.Context, s *Sink, rnd *rand.Rand, all []s
 		for i := range msgs {
 			msgs[i].More = all[next+i].More
 		}
-		if n, err = s.Publish(ctx, msgs); n > 0 {
+		if n, err = s.Publish(ctx, sink.NewSlab(msgs...)); n > 0 {
 			next += n
 			marks = append(marks, saved{at: next, state: fmt.Append(nil, s.Mark())})
 		}
@@ -233,7 +233,7 @@ func TestCommitsAtTransactionEnds(t *testing.T) {
 	seq := 0
 	publish := func(more bool) {
 		t.Helper()
-		if _, err := s.Publish(ctx, one(&f, seq, more)); err != nil {
+		if _, err := s.Publish(ctx, sink.NewSlab(one(&f, seq, more)...)); err != nil {
 			t.Fatal(err)
 		}
 		seq++
@@ -321,7 +321,7 @@ func TestSlowTransactionIsSpread(t *testing.T) {
 	ctx := ctxFor(t, patience)
 	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), CommitInterval: config.Duration(time.Millisecond), TransactionTimeout: config.Duration(5 * time.Second)}, nil, sink.Same)
 	var f fates
-	if _, err := s.Publish(ctx, one(&f, 0, true)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(one(&f, 0, true)...)); err != nil {
 		t.Fatal(err)
 	}
 	for ok, _ := f.count(); (ok < 1 || s.Status().Spread < 1) && ctx.Err() == nil; ok, _ = f.count() {
@@ -601,7 +601,7 @@ func TestOwnTransactionDoesNotHang(t *testing.T) {
 	ctx := ctxFor(t, patience)
 	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), watchEvery: 5 * time.Millisecond, hangAfter: 20 * time.Millisecond}, nil, sink.Same)
 	var f fates
-	if _, err := s.Publish(ctx, one(&f, 0, true)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(one(&f, 0, true)...)); err != nil {
 		t.Fatal(err)
 	}
 	for range 100 {

@@ -25,7 +25,7 @@ func TestStatusShowsASearch(t *testing.T) {
 		t.Error("an idle sink is waiting")
 	}
 	searching.Store(true)
-	if _, err := s.Publish(ctx, numbered(new(fates), "shop", 1, 0, 1)); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(numbered(new(fates), "shop", 1, 0, 1)...)); err != nil {
 		t.Fatal(err)
 	}
 	select {

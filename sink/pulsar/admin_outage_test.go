@@ -67,7 +67,7 @@ func TestTopicInUseFlowsWithoutAdmin(t *testing.T) {
 	c, ctx := newCluster(), limit(t)
 	r := sinktest.NewRecorder(nil)
 	publish := func(s *Sink, first int64) {
-		_, err := s.Publish(ctx, sinktest.Messages(r, topic, 0, first, 3))
+		_, err := s.Publish(ctx, sink.NewSlab(sinktest.Messages(r, topic, 0, first, 3)...))
 		must(t, err)
 		must(t, s.Flush(ctx))
 	}

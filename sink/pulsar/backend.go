@@ -19,7 +19,7 @@ type backend interface {
 	// ping checks that the cluster serves requests. The topic need not exist.
 	ping(ctx context.Context, topic string) error
 
-	// prepare copies what the backend needs of e.m after the message is done.
+	// prepare copies what the backend needs of e.m after the message is done. Only Publish calls it.
 	prepare(e *entry)
 
 	// open creates the Exclusive producer of a partition. last is the broker's last
@@ -93,7 +93,7 @@ type producer interface {
 // entry is an accepted message that is not yet done.
 type entry struct {
 	id   int64 // the broker's sequence id
-	m    *sink.Message
+	m    sink.Ref
 	size int64 // payload bytes, as counted by the limiter
 	wire int   // bytes of the entry that grow with the message; see wire.Size
 

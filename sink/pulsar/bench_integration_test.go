@@ -50,7 +50,7 @@ func benchmarkBroker(b *testing.B, k kind) {
 				m.Topic, m.Sequence, m.Time, m.Key, m.Value, m.Owner = name, seq, 1_700_000_000_000, []byte("12345678"), value, nobody{}
 				m.Headers = []sink.Header{{Name: "seq", Value: strconv.AppendInt(nil, seq, 10)}}
 			}
-			if _, err := s.Publish(within(b), msgs); err != nil {
+			if _, err := s.Publish(within(b), sink.NewSlab(msgs...)); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -61,7 +61,7 @@ func publishAt(t testing.TB, s *Sink, topic string, sequence int64, committed ti
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, sequence, 1)
 	msgs[0].Time = committed.UnixMilli()
-	if _, err := s.Publish(limit(t), msgs); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(msgs...)); err != nil {
 		return err
 	}
 	if err := s.Flush(limit(t)); err != nil {

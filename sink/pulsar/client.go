@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
@@ -35,6 +36,8 @@ type client struct {
 	begun    time.Time
 	answered atomic.Int64 // when a message was last done, since begun
 	drained  atomic.Int64 // first close of a producer with in-flight messages, relative to begun; 0: never
+
+	view sink.Message // reused by prepare
 }
 
 func newClient(s *Sink) (backend, error) {
@@ -67,7 +70,10 @@ func call[T any](ctx context.Context, wg *sync.WaitGroup, f func() (T, error), d
 	return v, err
 }
 
-func (c *client) prepare(e *entry) { e.message = Library.NewMessage(e.m, new(e.id)) }
+func (c *client) prepare(e *entry) {
+	e.message = Library.NewMessage(e.m.Decode(&c.view), new(e.id))
+	c.view.Value = nil // I9: it may be large
+}
 
 func (c *client) open(ctx context.Context, topic string, r wire.Receiver) (producer, int64, error) {
 	// The topic is taken over as the other backend does it, and given to the client.

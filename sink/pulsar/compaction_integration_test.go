@@ -76,7 +76,7 @@ func (m *mirrorTopic) tryWrite(first, last, size int) error {
 			msgs[len(msgs)-1].Value = make([]byte, size)
 		}
 	}
-	if _, err := m.sink.Publish(within(m.t), msgs); err != nil {
+	if _, err := m.sink.Publish(within(m.t), sink.NewSlab(msgs...)); err != nil {
 		return err
 	}
 	return m.sink.Flush(within(m.t))

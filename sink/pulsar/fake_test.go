@@ -114,7 +114,7 @@ func (b fakeBackend) ping(ctx context.Context, topic string) error {
 	return err
 }
 
-func (b fakeBackend) prepare(e *entry) { (*client)(nil).prepare(e) }
+func (b fakeBackend) prepare(e *entry) { new(client).prepare(e) }
 
 func (b fakeBackend) open(ctx context.Context, topic string, r wire.Receiver) (producer, int64, error) {
 	b.c.mu.Lock()
@@ -345,7 +345,7 @@ func alike(r *sinktest.Recorder, first int64, n int, value string) []sink.Messag
 func together(t testing.TB, cl *cluster, s *Sink, msgs []sink.Message) {
 	t.Helper()
 	resume := cl.pause()
-	if _, err := s.Publish(limit(t), msgs); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	resume()

@@ -37,7 +37,7 @@ func send(t testing.TB, s *Sink, topic string, first, last int64) {
 	for first <= last {
 		r := sinktest.NewRecorder(nil)
 		msgs := sinktest.Messages(r, topic, 0, first, int(last-first+1))
-		n, err := s.Publish(within(t), msgs)
+		n, err := s.Publish(within(t), sink.NewSlab(msgs...))
 		if err == nil {
 			if err := s.Flush(within(t)); err != nil {
 				t.Fatalf("Flush: %v; status: %v", err, s.Status().Err)
@@ -89,7 +89,7 @@ func replayAfterRestart(t *testing.T, k kind) {
 		}
 		r := sinktest.NewRecorder(nil)
 		msgs := sinktest.Messages(r, topic, 0, cursor, min(batch, int(total-cursor)+1))
-		if _, err := s.Publish(within(t), msgs); err != nil {
+		if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 			t.Fatal(err)
 		}
 		if err := r.Wait(within(t), 1+rng.Intn(len(msgs))); err != nil {
@@ -138,7 +138,7 @@ func fenced(t *testing.T, k kind) {
 	s := open(t, options(b, k, "fenced"))
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, 1, 10)
-	if _, err := s.Publish(within(t), msgs); err != nil {
+	if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	for s.Status().Retries < 3 {
@@ -219,7 +219,7 @@ func outages(t *testing.T, b, killed *testenv.PulsarBroker) {
 		o.AdminURL = ""
 		s := open(t, o)
 		sinks[i], recorders[i] = s, sinktest.NewRecorder(nil)
-		if _, err := s.Publish(within(t), sinktest.Messages(recorders[i], topicOf(k)+"-away", 0, 1, 100)); err != nil {
+		if _, err := s.Publish(within(t), sink.NewSlab(sinktest.Messages(recorders[i], topicOf(k)+"-away", 0, 1, 100)...)); err != nil {
 			t.Fatal(err)
 		}
 		for s.Status().Err == nil {
@@ -265,12 +265,12 @@ func topicLimitUnseen(t *testing.T, k kind) {
 		r := sinktest.NewRecorder(nil)
 		msgs := sinktest.Messages(r, topic, 0, 21, 20)
 		msgs[5].Key, msgs[5].Value = []byte("huge"), []byte(`"`+strings.Repeat("x", 2000)+`"`)
-		n, err := s.Publish(within(t), msgs)
+		n, err := s.Publish(within(t), sink.NewSlab(msgs...))
 		for n == 0 && err != nil { // on a slow machine the unloading may have ended the session
 			if err := s.Reset(within(t)); err != nil {
 				t.Fatal(err)
 			}
-			n, err = s.Publish(within(t), msgs)
+			n, err = s.Publish(within(t), sink.NewSlab(msgs...))
 		}
 		if n != len(msgs) {
 			t.Fatalf("%d accepted, %v", n, err)
@@ -342,7 +342,7 @@ func refusedAndRestarted(t *testing.T, b *testenv.PulsarBroker, k kind, i int) b
 	o.AdminURL = "" // the limit shows only by refusing
 	s := open(t, o)
 	_, msgs := refusable(topic, 1, 10)
-	if _, err := s.Publish(within(t), msgs); err != nil {
+	if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(within(t)); err != nil {
@@ -352,7 +352,7 @@ func refusedAndRestarted(t *testing.T, b *testenv.PulsarBroker, k kind, i int) b
 	send(t, s, topic, 11, 11) // it is connected again
 	b.Pause()                 // so that all are in flight
 	r, msgs := refusable(topic, 12, 189)
-	n, err := s.Publish(within(t), msgs)
+	n, err := s.Publish(within(t), sink.NewSlab(msgs...))
 	b.Resume()
 	if err != nil {
 		t.Fatal(err)
@@ -374,7 +374,7 @@ func refusedAndRestarted(t *testing.T, b *testenv.PulsarBroker, k kind, i int) b
 		t.Fatal(err)
 	}
 	r, msgs = refusable(topic, 12, 189)
-	n, _ = s.Publish(within(t), msgs)
+	n, _ = s.Publish(within(t), sink.NewSlab(msgs...))
 	if err := r.Wait(within(t), n); err != nil {
 		t.Fatal(err)
 	}
@@ -418,7 +418,7 @@ func topicLimitKnown(t *testing.T, k kind) {
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, 1, 10)
 	msgs[5].Value = []byte(`"` + strings.Repeat("x", 2000) + `"`)
-	n, err := s.Publish(within(t), msgs)
+	n, err := s.Publish(within(t), sink.NewSlab(msgs...))
 	if n > 5 {
 		if werr := r.Wait(within(t), n); werr != nil {
 			t.Fatal(werr)
@@ -449,7 +449,7 @@ func deduplicationOff(t *testing.T, k kind) {
 	s := open(t, o)
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, 1, 10)
-	if _, err := s.Publish(within(t), msgs); err != nil {
+	if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	command := "pulsar-admin namespaces set-deduplication " + ns + " --enable"

@@ -53,7 +53,7 @@ func TestOneOutageForAllPartitions(t *testing.T) {
 			s := newFake(t, cl, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 			restore(t, s, nil, false)
 			for i := range int32(partitions) {
-				_, err := s.Publish(limit(t), sinktest.Messages(sinktest.NewRecorder(nil), topic, i, int64(i)+1, 1))
+				_, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(sinktest.NewRecorder(nil), topic, i, int64(i)+1, 1)...))
 				must(t, err)
 			}
 			time.Sleep(c.lasts)
@@ -82,7 +82,7 @@ func TestFailedScanNamesItsCause(t *testing.T) {
 	crashed := newTracker()
 	crashed.restore(from, origin{})
 	s := next(t, cl, crashed.append(nil, false), sink.Same, nil)
-	_, err := s.Publish(limit(t), sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 40, 1))
+	_, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 40, 1)...))
 	must(t, err)
 	awaitCode(t, s, errcode.PulsarReadFailed)
 	if err := s.Status().Err; !errors.Is(err, cause) || !strings.Contains(err.Error(), topic) {

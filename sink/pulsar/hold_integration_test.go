@@ -13,6 +13,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -107,7 +108,7 @@ func TestHoldKeepsASnapshotAcrossRestarts(t *testing.T) {
 	for i := range rows {
 		rows[i].Snapshot = true
 	}
-	_, err := s.Publish(within(t), rows)
+	_, err := s.Publish(within(t), sink.NewSlab(rows...))
 	must(t, err)
 	must(t, s.Flush(within(t)))
 	release(s, false)

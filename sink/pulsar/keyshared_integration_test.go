@@ -8,6 +8,7 @@ import (
 
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
@@ -30,7 +31,7 @@ func TestBatchesKeepKeySharedOrder(t *testing.T) {
 		t.Cleanup(c.Close)
 	}
 	for p := range int32(partitions) {
-		_, err := s.Publish(within(t), sinktest.Messages(sinktest.NewRecorder(nil), topic.full, p, 1, perPartition))
+		_, err := s.Publish(within(t), sink.NewSlab(sinktest.Messages(sinktest.NewRecorder(nil), topic.full, p, 1, perPartition)...))
 		must(t, err)
 	}
 	must(t, s.Flush(within(t)))

@@ -128,7 +128,7 @@ func TestKillChild(t *testing.T) {
 				n = min(n, total-next+1)
 			}
 			msgs := sinktest.Messages(p, topic, 0, next, int(n))
-			accepted, err := s.Publish(ctx, msgs)
+			accepted, err := s.Publish(ctx, sink.NewSlab(msgs...))
 			next += int64(accepted)
 			if _, failed := p.state(); failed || err != nil {
 				break

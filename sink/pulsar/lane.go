@@ -170,7 +170,7 @@ func (l *lane) run() {
 				return
 			}
 			if !l.schemas.stamp(e) {
-				if !l.fetchVersion(e.m.Schema) {
+				if !l.fetchVersion(e.m.Schema()) {
 					return
 				}
 				continue
@@ -203,14 +203,14 @@ func (l *lane) recoverHead() error {
 	unconfirmed := e.id > l.known
 	switch {
 	case unconfirmed && !l.active:
-		committed := time.UnixMilli(e.m.Time)
+		committed := time.UnixMilli(e.m.Info().Time)
 		l.mu.Unlock()
 		return l.activate(e.id, committed)
 	case l.needsProof(e.id, unconfirmed):
 		l.mu.Unlock()
 		return l.prove(e.id)
 	case unconfirmed:
-		l.confirm(e.id, e.m.Snapshot)
+		l.confirm(e.id, e.m.Info().Snapshot)
 	}
 	l.queue.Pop()
 	l.mu.Unlock()

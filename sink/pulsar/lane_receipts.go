@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
@@ -69,7 +70,7 @@ func (l *lane) take(ids []int64, duplicate bool) {
 		e := &taken[i]
 		l.largest = max(l.largest, e.wire)
 		published += e.wire + metadataRoom
-		snapshot = snapshot || e.m.Snapshot
+		snapshot = snapshot || e.m.Info().Snapshot
 	}
 	l.sent -= len(ids)
 	l.receipts++
@@ -111,11 +112,13 @@ func (l *lane) confirm(id int64, snapshot bool) {
 // done completes entries.
 func (s *Sink) done(entries []entry, err error) {
 	var freed load
+	done := sink.Completion{Err: err}
 	for i := range entries {
 		freed.add(&entries[i])
-		entries[i].m.Done(err)
+		done.Add(entries[i].m)
 	}
-	s.limiter.leave(freed) // after Done: with nothing in flight, no completion is under way
+	done.Flush()
+	s.limiter.leave(freed) // after Flush: with nothing in flight, no completion is under way
 }
 
 // Failure implements wire.Receiver.

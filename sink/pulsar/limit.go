@@ -53,11 +53,11 @@ func tooLarge(id int64, detail, fix string) *sink.TooLargeError {
 }
 
 // exceedsSinkLimit returns the error for a message above pulsar.max_message_bytes.
-func (s *Sink) exceedsSinkLimit(m *sink.Message, id int64) error {
+func (s *Sink) exceedsSinkLimit(m sink.Ref, id int64) error {
 	limit := int(s.opt.MaxMessageBytes)
-	err := tooLarge(id, fmt.Sprintf("%d bytes, the limit is %d, topic %s, sequence %d", m.Size(), limit, m.Topic, m.Sequence),
+	err := tooLarge(id, fmt.Sprintf("%d bytes, the limit is %d, topic %s, sequence %d", m.Size(), limit, m.Topic(), m.Info().Sequence),
 		"raise the broker's maxMessageSize and pulsar.max_message_bytes, or exclude the table")
-	err.Excess = &sink.Excess{Size: m.Size(), Limit: limit, Rejects: func(later *sink.Message) (int, bool) {
+	err.Excess = &sink.Excess{Size: m.Size(), Limit: limit, Rejects: func(later sink.Ref) (int, bool) {
 		return later.Size(), later.Size() > limit
 	}}
 	return err
@@ -67,12 +67,12 @@ func (s *Sink) exceedsSinkLimit(m *sink.Message, id int64) error {
 func (s *Sink) entrySize(wire int) int { return wire + s.entryOverhead }
 
 // exceedsTopicLimit returns the error for a message above its topic's maxMessageSize.
-func (s *Sink) exceedsTopicLimit(m *sink.Message, id int64, limit int) error {
-	topic := m.Topic
-	err := tooLarge(id, fmt.Sprintf("%d bytes, the topic's maxMessageSize is %d including metadata, topic %s, sequence %d", m.Size(), limit, topic, m.Sequence), topicSizeFix)
-	err.Excess = &sink.Excess{Size: s.entrySize(wire.Size(m, id)), Limit: limit, Rejects: func(later *sink.Message) (int, bool) {
+func (s *Sink) exceedsTopicLimit(m sink.Ref, id int64, limit int) error {
+	topic := m.Topic()
+	err := tooLarge(id, fmt.Sprintf("%d bytes, the topic's maxMessageSize is %d including metadata, topic %s, sequence %d", m.Size(), limit, topic, m.Info().Sequence), topicSizeFix)
+	err.Excess = &sink.Excess{Size: s.entrySize(wire.Size(m, id)), Limit: limit, Rejects: func(later sink.Ref) (int, bool) {
 		size := s.entrySize(wire.Size(later, id))
-		return size, size > limit && later.Topic == topic
+		return size, size > limit && later.Topic() == topic
 	}}
 	return err
 }

@@ -244,7 +244,7 @@ func TestSchemaEnforced(t *testing.T) {
 	if found := checkErrors(t, s); !strings.Contains(found, errcode.PulsarSchemaEnforced.Tag()) {
 		t.Errorf("got %q", found)
 	}
-	_, err := s.Publish(within(t), sinktest.Messages(sinktest.NewRecorder(nil), topic.full, 0, 1, 1))
+	_, err := s.Publish(within(t), sink.NewSlab(sinktest.Messages(sinktest.NewRecorder(nil), topic.full, 0, 1, 1)...))
 	must(t, err)
 	awaitCode(t, s, errcode.PulsarSchemaEnforced)
 }
@@ -264,7 +264,7 @@ func backlogQuota(t *testing.T, b *testenv.PulsarBroker, k kind) {
 		sent++
 		msgs := sinktest.Messages(r, topic.full, 0, int64(sent), 1)
 		msgs[0].Key = []byte("row-key")
-		_, err := s.Publish(within(t), msgs)
+		_, err := s.Publish(within(t), sink.NewSlab(msgs...))
 		must(t, err)
 		return errcode.Of(s.Status().Err) == errcode.PulsarBacklogQuota
 	})

@@ -62,7 +62,7 @@ func (s *Sink) flushStage() {
 
 // Publish implements sink.Sink. After an invalid or oversized message the
 // session accepts no more, but still delivers earlier messages.
-func (s *Sink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+func (s *Sink) Publish(ctx context.Context, slab *sink.Slab) (int, error) {
 	n, err := s.session()
 	if err != nil {
 		return 0, err
@@ -71,30 +71,32 @@ func (s *Sink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
 		return 0, err
 	}
 	defer s.flushStage()
-	for i := range msgs {
+	count := slab.Len()
+	for i := range count {
 		if err := ctx.Err(); err != nil {
 			return i, err
 		}
-		if err := s.accept(ctx, n, &msgs[i]); err != nil {
+		if err := s.accept(ctx, n, slab.At(i)); err != nil {
 			return i, err
 		}
 		s.accepted++
 	}
-	return len(msgs), nil
+	return count, nil
 }
 
 // accept stages m.
-func (s *Sink) accept(ctx context.Context, n *session, m *sink.Message) error {
+func (s *Sink) accept(ctx context.Context, n *session, m sink.Ref) error {
 	select {
 	case <-n.ended:
 		return n.refuse(errEnded)
 	default:
 	}
-	l, err := n.lane(m.Topic, m.Partition)
+	r := m.Info()
+	l, err := n.lane(m.Topic(), r.Partition)
 	if err != nil {
 		return err
 	}
-	id := m.Sequence<<subIndexBits | int64(m.SubIndex)
+	id := r.Sequence<<subIndexBits | int64(r.SubIndex)
 	e := entry{id: id, m: m, size: int64(m.Size()), wire: wire.Size(m, id)}
 	if err := l.check(&e); err != nil {
 		return n.refuse(err)
@@ -119,9 +121,11 @@ func (s *Sink) accept(ctx context.Context, n *session, m *sink.Message) error {
 // check validates m before its ID is used. A message that the broker rejects
 // cannot be resent once a later one is stored.
 func (l *lane) check(e *entry) error {
-	m, id := e.m, e.id
+	m := e.m
+	r := e.m.Info()
+	id := e.id
 	bad := func(fix, format string, args ...any) error {
-		return errcode.PulsarInvalidMessage.Errorf("%s, topic %s, sequence %d", fmt.Sprintf(format, args...), m.Topic, m.Sequence).WithFix(fix)
+		return errcode.PulsarInvalidMessage.Errorf("%s, topic %s, sequence %d", fmt.Sprintf(format, args...), m.Topic(), r.Sequence).WithFix(fix)
 	}
 	s := l.s.sink
 	policy := l.limitFor(e.wire)
@@ -130,38 +134,31 @@ func (l *lane) check(e *entry) error {
 		return s.exceedsSinkLimit(m, id)
 	case policy > 0 && s.entrySize(e.wire) > policy:
 		return s.exceedsTopicLimit(m, id, policy)
-	case m.Sequence < 0 || m.Sequence > maxSequence:
+	case r.Sequence < 0 || r.Sequence > maxSequence:
 		return bad("use sequences in that range", "the sequence is not between 0 and %d", int64(maxSequence))
-	case m.SubIndex > maxSubIndex:
+	case r.SubIndex > maxSubIndex:
 		return bad("raise max_message_bytes", "one change yields more than %d messages", maxSubIndex+1)
 	case id <= l.stagedID:
 		// I4: the broker would drop it as a duplicate.
 		return bad("publish in sequence order", "the sequence does not increase: the previous one is %d", l.stagedID>>subIndexBits)
 	case hasOnlyASCIIMetadata(m):
 		return nil
-	case !utf8.Valid(m.Key):
+	case !utf8.Valid(m.Key()):
 		return bad("choose a codec with text keys", "the key is not UTF-8")
 	}
-	for i := range m.Headers {
-		if h := &m.Headers[i]; !utf8.Valid(h.Value) || !utf8.ValidString(h.Name) {
-			return bad("use text headers", "header %q is not UTF-8", h.Name)
+	for name, value := range m.Headers() {
+		if !utf8.Valid(value) || !utf8.Valid(name) {
+			return bad("use text headers", "header %q is not UTF-8", name)
 		}
 	}
 	return nil
 }
 
-// hasOnlyASCIIMetadata reports whether the key and the headers are ASCII. For such short
-// texts, that is much faster than to validate each as UTF-8.
-func hasOnlyASCIIMetadata(m *sink.Message) bool {
-	bits := orBytes(m.Key)
-	for i := range m.Headers {
-		h := &m.Headers[i]
-		bits |= orBytes(h.Value)
-		for j := range len(h.Name) {
-			bits |= uint64(h.Name[j])
-		}
-	}
-	return bits&bytetable.HighBits == 0
+// hasOnlyASCIIMetadata reports whether the key and the headers are ASCII. For such short texts, that
+// is much faster than to validate each as UTF-8. It is also false for a header of over 63 bytes, because of its length.
+func hasOnlyASCIIMetadata(m sink.Ref) bool {
+	_, headers := m.Encoded()
+	return (orBytes(m.Key())|orBytes(headers))&bytetable.HighBits == 0
 }
 
 // orBytes returns a word into one of whose bytes each byte of b is ORed.

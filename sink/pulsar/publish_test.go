@@ -20,7 +20,7 @@ func TestProducerStopsBeforeMessagesFail(t *testing.T) {
 			}
 		})
 	})
-	n, _ := s.Publish(limit(t), sinktest.Messages(r, topic, 0, 1, 10))
+	n, _ := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 1, 10)...))
 	if err := r.Wait(limit(t), n); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestEveryByteOfTheMetadataIsChecked(t *testing.T) {
 				text[at] = 0x80
 			}
 			for i, m := range []*sink.Message{{Key: text}, {Headers: []sink.Header{{}, {Value: text}}}, {Headers: []sink.Header{{Name: string(text)}, {}}}} {
-				if got := hasOnlyASCIIMetadata(m); got != (at < 0) {
+				if got := hasOnlyASCIIMetadata(sink.NewSlab(*m).At(0)); got != (at < 0) {
 					t.Errorf("message %d with %q: ASCII is %t", i, text, got)
 				}
 			}

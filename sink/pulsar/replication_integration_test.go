@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -30,7 +31,7 @@ func TestOnlyReplicatorsAreFenced(t *testing.T) {
 		if found := fmt.Sprint(s.Check(within(t), topic)); !strings.Contains(found, finding) || strings.Contains(found, "{ error ") {
 			t.Errorf("want a warning about %q: %s", finding, found)
 		}
-		_, err := s.Publish(within(t), sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 1, 1))
+		_, err := s.Publish(within(t), sink.NewSlab(sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 1, 1)...))
 		must(t, err)
 		shows(t, s, errcode.PulsarFenced.Tag(), "geo-replication", "one way")
 	}

@@ -180,7 +180,7 @@ type schemaVersions struct {
 
 // stamp gives e its schema version, and reports false if that is unknown.
 func (v *schemaVersions) stamp(e *entry) bool {
-	schema := e.m.Schema
+	schema := e.m.Schema()
 	if schema == nil {
 		return true
 	}
@@ -226,8 +226,8 @@ func (l *lane) fetchVersion(schema *sink.Schema) bool {
 func (l *lane) firstSchema() sink.Schema {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.queue.Len() == 0 || l.queue.Slot(0).m.Schema == nil {
+	if l.queue.Len() == 0 || l.queue.Slot(0).m.Schema() == nil {
 		return sink.Schema{}
 	}
-	return *l.queue.Slot(0).m.Schema
+	return *l.queue.Slot(0).m.Schema()
 }

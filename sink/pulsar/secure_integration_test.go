@@ -51,7 +51,7 @@ func TestSecure(t *testing.T) {
 				topic := b.Topic() + "-" + k.name + "-" + how
 				r := sinktest.NewRecorder(nil)
 				msgs := sinktest.Messages(r, topic, 0, 1, 2000)
-				if _, err := s.Publish(within(t), msgs); err != nil {
+				if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 					t.Fatal(err)
 				}
 				if err := s.Flush(within(t)); err != nil {
@@ -137,7 +137,7 @@ func TestSecure(t *testing.T) {
 				o.Token = config.Secret(token)
 				s := open(t, o)
 				r := sinktest.NewRecorder(nil)
-				if _, err := s.Publish(within(t), sinktest.Messages(r, b.Topic()+"-"+k.name, 0, 1, 1)); err != nil {
+				if _, err := s.Publish(within(t), sink.NewSlab(sinktest.Messages(r, b.Topic()+"-"+k.name, 0, 1, 1)...)); err != nil {
 					t.Fatal(err)
 				}
 				if err := shows(t, s, "check the token"); strings.Contains(err.Error(), token) {

@@ -48,7 +48,7 @@ func TestFaultsEndTheSession(t *testing.T) {
 			cl.set(func() { cl.fate = on(50, c.what) })
 			r := sinktest.NewRecorder(nil)
 			msgs := sinktest.Messages(r, topic, 0, 1, 100)
-			n, err := s.Publish(limit(t), msgs)
+			n, err := s.Publish(limit(t), sink.NewSlab(msgs...))
 			if err := r.Wait(limit(t), n); err != nil {
 				t.Fatal(err)
 			}
@@ -59,7 +59,7 @@ func TestFaultsEndTheSession(t *testing.T) {
 			if _, failed := r.Count(); failed == 0 && n == len(msgs) {
 				t.Fatal("nothing failed")
 			}
-			if n, err := s.Publish(limit(t), sinktest.Messages(r, topic, 0, 200, 1)); n != 0 || err == nil {
+			if n, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 200, 1)...)); n != 0 || err == nil {
 				t.Fatal("a failed session takes messages")
 			}
 			cl.set(func() { cl.fate = nil })
@@ -67,7 +67,7 @@ func TestFaultsEndTheSession(t *testing.T) {
 				t.Fatal(err)
 			}
 			again := sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 1, 150)
-			if _, err := s.Publish(limit(t), again); err != nil {
+			if _, err := s.Publish(limit(t), sink.NewSlab(again...)); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Flush(limit(t)); err != nil {
@@ -116,7 +116,7 @@ func TestLargerMessagesGoAlone(t *testing.T) {
 		}
 	}
 	resume := cl.pause() // or the session may have ended while it is under way
-	if _, err := s.Publish(limit(t), msgs); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	resume()
@@ -135,7 +135,7 @@ func TestLargerMessagesGoAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 80, 21)
-	if _, err := s.Publish(limit(t), again); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(again...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -152,7 +152,7 @@ func TestALargeMessageIsNotOvertaken(t *testing.T) {
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, 1, 60)
 	msgs[4].Value, msgs[29].Value = make([]byte, 2*alwaysAlone), make([]byte, alwaysAlone+1)
-	if _, err := s.Publish(limit(t), msgs[:20]); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(msgs[:20]...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -169,7 +169,7 @@ func TestALargeMessageIsNotOvertaken(t *testing.T) {
 	}
 	again := sinktest.Messages(r, topic, 0, 21, 40)
 	again[9].Value = msgs[29].Value
-	if _, err := s.Publish(limit(t), again); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(again...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -196,7 +196,7 @@ func TestARefusedMessageThatWasOvertaken(t *testing.T) {
 	s := opened(t, cl, func(o *Options) { o.Watchdog = config.Duration(time.Second) })
 	cl.set(func() { cl.fate = on(50, refused) }) // a limit that was lowered below what had passed
 	r := sinktest.NewRecorder(nil)
-	if _, err := s.Publish(limit(t), alike(r, 10, 30, "v")); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(alike(r, 10, 30, "v")...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -208,7 +208,7 @@ func TestARefusedMessageThatWasOvertaken(t *testing.T) {
 		if err := s.Reset(limit(t)); err != nil {
 			t.Fatal(err)
 		}
-		if n, err := s.Publish(limit(t), alike(r, 40, 60, "v")); err != nil && n < 11 { // the session may have ended while it was under way
+		if n, err := s.Publish(limit(t), sink.NewSlab(alike(r, 40, 60, "v")...)); err != nil && n < 11 { // the session may have ended while it was under way
 			t.Fatal(err)
 		}
 		settled(s)
@@ -223,7 +223,7 @@ func TestARefusedMessageThatWasOvertaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = next(t, cl, state, sink.Same, nil)
-	if n, err := s.Publish(limit(t), alike(r, 50, 50, "v")); err != nil && n < 1 { // as above
+	if n, err := s.Publish(limit(t), sink.NewSlab(alike(r, 50, 50, "v")...)); err != nil && n < 1 { // as above
 		t.Fatal(err)
 	}
 	settled(s)
@@ -234,7 +234,7 @@ func TestARefusedMessageThatWasOvertaken(t *testing.T) {
 	if _, err := s.Restore(limit(t), s.AppendState(nil), sink.Changed); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Publish(limit(t), alike(r, 1050, 10, "v")); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(alike(r, 1050, 10, "v")...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -251,14 +251,14 @@ func TestOutageIsSatOut(t *testing.T) {
 	cl := newCluster()
 	s := opened(t, cl, func(o *Options) { o.Watchdog = config.Duration(time.Second) })
 	r := sinktest.NewRecorder(nil)
-	if _, err := s.Publish(limit(t), sinktest.Messages(r, topic, 0, 1, 10)); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 1, 10)...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
 		t.Fatal(err)
 	}
 	resume := cl.pause()
-	if _, err := s.Publish(limit(t), sinktest.Messages(r, topic, 0, 11, 10)); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 11, 10)...)); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(2500 * time.Millisecond)
@@ -293,7 +293,7 @@ func TestWhatCannotBeSent(t *testing.T) {
 			r := sinktest.NewRecorder(nil)
 			msgs := sinktest.Messages(r, topic, 0, 1, 10)
 			c.change(&msgs[9])
-			n, err := s.Publish(limit(t), msgs)
+			n, err := s.Publish(limit(t), sink.NewSlab(msgs...))
 			if n != 9 || err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), topic) {
 				t.Fatalf("%d, %v; want %q", n, err, c.want)
 			}
@@ -310,7 +310,7 @@ func TestWhatCannotBeSent(t *testing.T) {
 	s := opened(t, cl, nil)
 	m := sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, maxSequence, 1)
 	m[0].SubIndex = maxSubIndex
-	if _, err := s.Publish(limit(t), m); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(m...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -331,7 +331,7 @@ func TestSubIndexes(t *testing.T) {
 		sinktest.Fill(&msgs[i], r, topic, -1, int64(i/3))
 		msgs[i].SubIndex = uint16(i % 3)
 	}
-	if _, err := s.Publish(limit(t), msgs); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -361,7 +361,7 @@ func TestConditions(t *testing.T) {
 			c.begin(cl)
 			s := opened(t, cl, nil)
 			r := sinktest.NewRecorder(nil)
-			if _, err := s.Publish(limit(t), sinktest.Messages(r, topic, 0, 1, 5)); err != nil {
+			if _, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 1, 5)...)); err != nil {
 				t.Fatal(err)
 			}
 			for s.Status().Err == nil {
@@ -384,7 +384,7 @@ func TestConditions(t *testing.T) {
 	cl := newCluster()
 	cl.dedupOff = true
 	s := opened(t, cl, func(o *Options) { o.RequireDeduplication = new(false) })
-	if _, err := s.Publish(limit(t), sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 1, 5)); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 1, 5)...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(limit(t)); err != nil {
@@ -397,7 +397,7 @@ func TestPartitionNumbers(t *testing.T) {
 	cl.partitioned[topic] = 2
 	s := opened(t, cl, nil)
 	r := sinktest.NewRecorder(nil)
-	if _, err := s.Publish(limit(t), sinktest.Messages(r, topic, 2, 1, 1)); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 2, 1, 1)...)); err != nil {
 		t.Fatal(err)
 	}
 	for s.Status().Err == nil {
@@ -443,7 +443,7 @@ func BenchmarkPublish(b *testing.B) {
 			m := &msgs[i]
 			m.Topic, m.Sequence, m.Key, m.Value, m.Headers, m.Owner = topic, int64(n+i), value[:8], value, headers, nobody{}
 		}
-		if _, err := s.Publish(limit(b), msgs); err != nil {
+		if _, err := s.Publish(limit(b), sink.NewSlab(msgs...)); err != nil {
 			b.Fatal(err)
 		}
 	}

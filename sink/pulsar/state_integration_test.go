@@ -49,7 +49,7 @@ func stops(t testing.TB, s *Sink, topic string, first, last int64) error {
 	for {
 		r := sinktest.NewRecorder(nil)
 		msgs := sinktest.Messages(r, topic, 0, first, int(last-first+1))
-		n, err := s.Publish(within(t), msgs)
+		n, err := s.Publish(within(t), sink.NewSlab(msgs...))
 		if werr := r.Wait(within(t), n); werr != nil {
 			t.Fatalf("%v; %v", werr, s.Status().Err)
 		}
@@ -188,7 +188,7 @@ func topicDeleted(t *testing.T, k kind) {
 		for {
 			r := sinktest.NewRecorder(nil)
 			msgs := sinktest.Messages(r, topic, 0, next, 500)
-			n, _ := s.Publish(within(t), msgs)
+			n, _ := s.Publish(within(t), sink.NewSlab(msgs...))
 			if err := r.Wait(within(t), n); err != nil {
 				t.Error(err)
 				return
@@ -209,7 +209,7 @@ func topicDeleted(t *testing.T, k kind) {
 	}
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, failed, 100)
-	n, err := s.Publish(within(t), msgs)
+	n, err := s.Publish(within(t), sink.NewSlab(msgs...))
 	if err := r.Wait(within(t), n); err != nil {
 		t.Fatal(err)
 	}
@@ -244,7 +244,7 @@ func topicTerminated(t *testing.T, k kind) {
 	}
 	for _, producerOpen := range []bool{true, false} {
 		r := sinktest.NewRecorder(nil)
-		_, _ = s.Publish(within(t), sinktest.Messages(r, topic, 0, 101, 10))
+		_, _ = s.Publish(within(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 101, 10)...))
 		eventually(t, "the terminated topic to be reported", func() bool {
 			code := errcode.Of(s.Status().Err)
 			// The broker can keep our closed producer registered and blame that.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
@@ -20,7 +21,7 @@ func TestPublishLimitIsThrottling(t *testing.T) {
 	o.AdminURL = ""
 	o.requestTimeout = 0
 	s := resume(t, o, nil)
-	_, err := s.Publish(within(t), sinktest.Messages(sinktest.NewRecorder(nil), newTopicName(ns, "t").full, 0, 1, 9000))
+	_, err := s.Publish(within(t), sink.NewSlab(sinktest.Messages(sinktest.NewRecorder(nil), newTopicName(ns, "t").full, 0, 1, 9000)...))
 	must(t, err)
 	eventually(t, "a pause that would otherwise be unhealthy", func() bool {
 		status := s.Status()

@@ -115,7 +115,7 @@ func publish(t *testing.T, s *Sink, first, last int64) error {
 	t.Helper()
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, first, int(last-first+1))
-	n, err := s.Publish(limit(t), msgs)
+	n, err := s.Publish(limit(t), sink.NewSlab(msgs...))
 	if werr := r.Wait(limit(t), n); werr != nil {
 		t.Fatal(werr)
 	}
@@ -241,7 +241,7 @@ func TestIdleLanes(t *testing.T) {
 				for i := range lanes {
 					msgs = append(msgs, sinktest.Messages(r, fmt.Sprint(topic, i), 0, first, 5)...)
 				}
-				if _, err := s.Publish(limit(t), msgs); err != nil {
+				if _, err := s.Publish(limit(t), sink.NewSlab(msgs...)); err != nil {
 					t.Fatal(err)
 				}
 				if err := r.Wait(limit(t), len(msgs)); err != nil {

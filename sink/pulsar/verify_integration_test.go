@@ -90,7 +90,7 @@ func tailVerification(t *testing.T, k kind) {
 			}
 			r := sinktest.NewRecorder(nil)
 			msgs := sinktest.Messages(r, topic, 0, 11, 140)
-			n, _ := s.Publish(within(t), msgs)
+			n, _ := s.Publish(within(t), sink.NewSlab(msgs...))
 			if err := r.Wait(within(t), n); err != nil {
 				t.Fatalf("%v; %v", err, s.Status().Err)
 			}
@@ -197,7 +197,7 @@ func TestRefusalChild(t *testing.T) {
 		Deployment: "test", Destination: "shop", Sink: "killed", Logger: slog.New(log),
 	})
 	_, msgs := refusable(topic, 1, 10)
-	if _, err := s.Publish(within(t), msgs); err != nil {
+	if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Flush(within(t)); err != nil {
@@ -211,7 +211,7 @@ func TestRefusalChild(t *testing.T) {
 	touch(t, dir, "state", s.AppendState(nil))
 	await(t, dir, "go", over)
 	_, msgs = refusable(topic, 12, 189)
-	if _, err := s.Publish(within(t), msgs); err != nil {
+	if _, err := s.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	touch(t, dir, "sent", nil)
@@ -289,7 +289,7 @@ func refusedAndKilled(t *testing.T, b *testenv.PulsarBroker, k kind, i int) bool
 	}
 	s := resume(t, o, state)
 	r, msgs := refusable(topic, 12, 189)
-	n, _ := s.Publish(within(t), msgs)
+	n, _ := s.Publish(within(t), sink.NewSlab(msgs...))
 	if err := r.Wait(within(t), n); err != nil {
 		t.Fatal(err)
 	}

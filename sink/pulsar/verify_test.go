@@ -92,7 +92,7 @@ func TestKilledAtARefusal(t *testing.T) {
 			cl := newCluster()
 			s := newFake(t, cl, func(o *Options) { o.Watchdog = config.Duration(time.Second) })
 			r := sinktest.NewRecorder(nil)
-			if _, err := s.Publish(limit(t), alike(r, 10, 30, "v")); err != nil {
+			if _, err := s.Publish(limit(t), sink.NewSlab(alike(r, 10, 30, "v")...)); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Flush(limit(t)); err != nil {
@@ -115,7 +115,7 @@ func TestKilledAtARefusal(t *testing.T) {
 				if _, err := s.Restore(limit(t), state, sink.Same); err != nil {
 					t.Fatal(err)
 				}
-				if _, err := s.Publish(limit(t), alike(r, c.from, 150-int(c.from), "v")); err != nil && !c.loud {
+				if _, err := s.Publish(limit(t), sink.NewSlab(alike(r, c.from, 150-int(c.from), "v")...)); err != nil && !c.loud {
 					t.Fatal(err)
 				}
 				settled(s)
@@ -176,7 +176,7 @@ func TestTailScansAreRare(t *testing.T) {
 	cl.set(func() { cl.scan = errors.New("the topic moves") })
 	s = next(t, cl, old, sink.Same, nil)
 	r := sinktest.NewRecorder(nil)
-	if _, err := s.Publish(limit(t), sinktest.Messages(r, topic, 0, 1, 300)); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 1, 300)...)); err != nil {
 		t.Fatal(err)
 	}
 	for s.Status().Err == nil {
@@ -317,7 +317,7 @@ func restarted(t *testing.T, cl *cluster, from savedState, last int64) (*Sink, *
 	b.restore(from, origin{})
 	s := next(t, cl, b.append(nil, false), sink.Same, nil)
 	r := sinktest.NewRecorder(nil)
-	_, _ = s.Publish(limit(t), sinktest.Messages(r, topic, 0, 15, int(last)-14)) // the session may have ended while it was under way
+	_, _ = s.Publish(limit(t), sink.NewSlab(sinktest.Messages(r, topic, 0, 15, int(last)-14)...)) // the session may have ended while it was under way
 	settled(s)
 	return s, r
 }
@@ -420,7 +420,7 @@ func TestOvertaken(t *testing.T) {
 		b.restore(state, origin{})
 		s := next(t, cl, b.append(nil, false), sink.Same, nil)
 		r := sinktest.NewRecorder(nil)
-		if _, err := s.Publish(limit(t), alike(r, 40, 60, "large")); err != nil {
+		if _, err := s.Publish(limit(t), sink.NewSlab(alike(r, 40, 60, "large")...)); err != nil {
 			t.Fatal(err)
 		}
 		<-asked // their receipts wait
@@ -490,7 +490,7 @@ func TestSlowScanIsReported(t *testing.T) {
 	s := next(t, cl, b.append(nil, false), sink.Same, nil)
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, 15, 136)
-	if _, err := s.Publish(limit(t), msgs); err != nil {
+	if _, err := s.Publish(limit(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	for ctx := limit(t); s.Status().Err == nil || !strings.Contains(s.Status().Err.Error(), "still reading topic"); time.Sleep(time.Millisecond) {

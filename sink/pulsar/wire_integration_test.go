@@ -27,7 +27,7 @@ func TestWireTakeover(t *testing.T) {
 
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, 11, 20)
-	n, _ := old.Publish(within(t), msgs)
+	n, _ := old.Publish(within(t), sink.NewSlab(msgs...))
 	if err := r.Wait(within(t), n); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestWireTakeover(t *testing.T) {
 	}
 	r = sinktest.NewRecorder(nil)
 	msgs = sinktest.Messages(r, topic, 0, 11, 30)
-	if _, err := old.Publish(within(t), msgs); err != nil {
+	if _, err := old.Publish(within(t), sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	retries := old.Status().Retries
@@ -58,7 +58,7 @@ func TestWireTakeover(t *testing.T) {
 		t.Fatalf("%v; %v", err, old.Status().Err)
 	}
 	sinktest.CheckExact(t, "takeover", read(t, testClient(t, b), topic), sequences(1, 40))
-	if _, err := old.Publish(within(t), []sink.Message{}); err != nil {
+	if _, err := old.Publish(within(t), sink.NewSlab([]sink.Message{}...)); err != nil {
 		t.Error(err)
 	}
 	healed(t, old)

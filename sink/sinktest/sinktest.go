@@ -140,6 +140,19 @@ func (r *Recorder) Wait(ctx context.Context, n int) error {
 	}
 }
 
+// Unpack decodes a slab for a fake sink. Calling a message's Owner completes it in the slab.
+func Unpack(slab *sink.Slab) []sink.Message {
+	msgs := make([]sink.Message, slab.Len())
+	for i := range msgs {
+		slab.At(i).Decode(&msgs[i]).Owner = inSlab(slab.At(i))
+	}
+	return msgs
+}
+
+type inSlab sink.Ref
+
+func (m inSlab) MessageDone(_ *sink.Message, err error) { sink.Ref(m).Done(err) }
+
 // Messages returns n messages for one lane with rising sequences from first on.
 func Messages(owner sink.Owner, topic string, partition int32, first int64, n int) []sink.Message {
 	msgs := make([]sink.Message, n)

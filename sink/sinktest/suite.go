@@ -103,7 +103,7 @@ func partitions(t testing.TB, s sink.Sink, topic string, want int32) {
 
 func publish(t testing.TB, s sink.Sink, msgs []sink.Message) {
 	t.Helper()
-	n, err := s.Publish(limit(t), msgs)
+	n, err := s.Publish(limit(t), sink.NewSlab(msgs...))
 	if err != nil || n != len(msgs) {
 		t.Fatalf("Publish accepted %d of %d messages: %v", n, len(msgs), err)
 	}
@@ -288,17 +288,25 @@ func testBuffers(t *testing.T, h *Harness) {
 	s, end := h.open(t, Bounds{})
 	topic := h.NewTopic(t, 1)
 	partitions(t, s, topic, 1)
-	r := NewRecorder(func(m *sink.Message, _ error) {
-		for _, b := range [][]byte{m.Key, m.Value, m.Headers[0].Value, m.Headers[1].Value} {
-			for i := range b {
-				b[i] = 'X'
-			}
-		}
-	})
+	r := NewRecorder(nil)
 	const n = 1000
 	msgs := Messages(r, topic, 0, 1, n)
 	for i := 0; i < n; i += 50 {
-		publish(t, s, msgs[i:i+50])
+		slab := sink.NewSlab(msgs[i : i+50]...)
+		report := slab.OnDone
+		slab.OnDone = func(run sink.Run, err error) {
+			for m := range run.All() {
+				overwrite(m.Key())
+				overwrite(m.Value())
+				for _, value := range m.Headers() {
+					overwrite(value)
+				}
+			}
+			report(run, err)
+		}
+		if _, err := s.Publish(limit(t), slab); err != nil {
+			t.Fatal(err)
+		}
 	}
 	flush(t, s)
 	allDone(t, r, true, msgs)
@@ -310,6 +318,12 @@ func testBuffers(t *testing.T, h *Harness) {
 		}
 	}
 	end()
+}
+
+func overwrite(b []byte) {
+	for i := range b {
+		b[i] = 'X'
+	}
 }
 
 func testManyTopics(t *testing.T, h *Harness) {
@@ -424,7 +438,7 @@ func testBounds(t *testing.T, h *Harness) {
 			}
 		}
 	}()
-	n1, err := s.Publish(limit(t), msgs) // far more than the bound in one call
+	n1, err := s.Publish(limit(t), sink.NewSlab(msgs...)) // far more than the bound in one call
 	close(stop)
 	<-stopped
 	if err != nil || n1 != n {
@@ -520,7 +534,7 @@ func testClose(t *testing.T, h *Harness) {
 		allDone(t, r, false, msgs)
 	}
 	late := Messages(r, topic, 0, 301, 3)
-	if n, err := s.Publish(limit(t), late); n != 0 || err == nil {
+	if n, err := s.Publish(limit(t), sink.NewSlab(late...)); n != 0 || err == nil {
 		t.Fatalf("Publish after Close accepted %d messages, error %v", n, err)
 	}
 	if done, _ := r.Count(); done != len(msgs) {
@@ -619,7 +633,7 @@ func testCancelled(t *testing.T, h *Harness) {
 	}
 	r := NewRecorder(nil)
 	msgs := Messages(r, topic, 0, 1, 100)
-	n, err := s.Publish(ctx, msgs)
+	n, err := s.Publish(ctx, sink.NewSlab(msgs...))
 	if n < len(msgs) && !errors.Is(err, context.Canceled) {
 		t.Fatalf("Publish under a cancelled context accepted %d of %d: %v", n, len(msgs), err)
 	}
@@ -646,7 +660,7 @@ func testRefused(t *testing.T, h *Harness) {
 	msgs := Messages(r, topic, 0, 1, 10)
 	msgs[5].Key = []byte("the-refused-key")
 	h.Refuse(&msgs[5])
-	n, err := s.Publish(limit(t), msgs)
+	n, err := s.Publish(limit(t), sink.NewSlab(msgs...))
 	if n > 5 {
 		if werr := r.Wait(limit(t), n); werr != nil {
 			t.Fatal(werr)
@@ -662,7 +676,7 @@ func testRefused(t *testing.T, h *Harness) {
 	if s.Status().Err == nil {
 		t.Error("the status of a failed session shows no error")
 	}
-	if n2, err := s.Publish(limit(t), Messages(r, topic, 0, 100, 1)); n2 != 0 || err == nil {
+	if n2, err := s.Publish(limit(t), sink.NewSlab(Messages(r, topic, 0, 100, 1)...)); n2 != 0 || err == nil {
 		t.Errorf("Publish after a failure accepted %d messages, error %v", n2, err)
 	}
 	if err := s.Reset(limit(t)); err != nil {
@@ -693,7 +707,7 @@ func blocked(t *testing.T, s sink.Sink, b Bounds, msgs []sink.Message) int {
 	var err error
 	for n == 0 && (err == nil || errors.Is(err, context.DeadlineExceeded)) { // on a busy machine the time may be over before it begins
 		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-		n, err = s.Publish(ctx, msgs)
+		n, err = s.Publish(ctx, sink.NewSlab(msgs...))
 		cancel()
 	}
 	if n == len(msgs) || !errors.Is(err, context.DeadlineExceeded) {

@@ -64,7 +64,7 @@ func publish(t testing.TB, s sink.Sink, topic string, kafka bool) []sink.Message
 	}
 	msgs = append(msgs, sink.Message{Topic: topic, Partition: 0, Sequence: int64(len(msgs) + 1), Time: 1700000000123, Owner: o, Key: []byte("large"), Value: bytes.Repeat(random, 30)})
 	o.wg.Add(len(msgs))
-	if _, err := s.Publish(ctx, msgs); err != nil {
+	if _, err := s.Publish(ctx, sink.NewSlab(msgs...)); err != nil {
 		t.Fatal(err)
 	}
 	o.wg.Wait()

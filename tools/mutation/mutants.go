@@ -18,8 +18,8 @@ var streamMutants = []mutant{
 		"if !e.sealed || e.left > 0 || e.failed {", "if !e.sealed || e.failed {", "bridge"},
 	{"I1", "a failed task fails its batch", "bridge.batchTracker.done",
 		"if !ok { e.failed = true }", "_ = ok", "bridge"},
-	{"I1", "a message that failed fails its slab", "bridge.slab.MessageDone",
-		"if err != nil { s.failed.Store(true); s.task.session.messageFailed(m, err) }", "_, _ = m, err", "bridge"},
+	{"I1", "a message that failed fails its slab", "bridge.slab.runDone",
+		"if err != nil { s.failed.Store(true); s.task.session.messageFailed(run.First, err) }", "_ = err", "bridge"},
 	{"I1", "Kafka: only the codes of success are a confirmation", "kafka.session.settle",
 		"switch { case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate: l.answered(false)", "switch { case true: l.answered(false)", "kafka"},
 

@@ -71,7 +71,8 @@ func (b *Pulsar) Messages() []Message {
 	return slices.Clip(b.messages)
 }
 
-func (b *Pulsar) store(m *sink.Message) {
+func (b *Pulsar) store(ref sink.Ref) {
+	m := ref.Decode(new(sink.Message))
 	for _, last := range slices.Backward(b.messages) {
 		if last.Topic == m.Topic && last.Partition == m.Partition {
 			if cmp.Or(cmp.Compare(m.Sequence, last.Sequence), cmp.Compare(m.SubIndex, last.SubIndex)) <= 0 {
@@ -93,7 +94,7 @@ type Producer struct {
 
 	broker  *Pulsar
 	process *Process
-	pending []*sink.Message
+	pending []sink.Ref
 	stored  int // of pending
 	failure error
 	counts  map[string]int32 // the partitions in use, by topic
@@ -202,13 +203,13 @@ func (cluster) EmptyTopics(context.Context, []string) (map[string]ownership.Empt
 func (p *Producer) MessageLimit(context.Context, string) (int, error) { return messageLimit, nil }
 
 // Publish implements sink.Sink.
-func (p *Producer) Publish(_ context.Context, messages []sink.Message) (accepted int, err error) {
+func (p *Producer) Publish(_ context.Context, slab *sink.Slab) (accepted int, err error) {
 	p.broker.mu.Lock()
 	defer p.broker.mu.Unlock()
-	for ; accepted < len(messages) && p.failure == nil; accepted++ {
-		m := &messages[accepted]
+	for ; accepted < slab.Len() && p.failure == nil; accepted++ {
+		m := slab.At(accepted)
 		if m.Framed() > messageLimit {
-			p.failure = sink.TooLarge(m, errcode.SinkMessageTooLarge.New("the message is too large"))
+			p.failure = sink.TooLarge(m.Decode(new(sink.Message)), errcode.SinkMessageTooLarge.New("the message is too large"))
 			break
 		}
 		p.pending = append(p.pending, m)

@@ -15,6 +15,7 @@ import (
 func BenchmarkEntries(b *testing.B) {
 	src := &sink.Message{Key: []byte(`{"id":"12345678"}`), Value: bytes.Repeat([]byte("x"), 1075), Time: 1_700_000_000_000,
 		Headers: []sink.Header{{Name: "seq", Value: []byte("123456789012")}, {Name: "gtid", Value: bytes.Repeat([]byte("0"), 40)}, {Name: "row", Value: []byte("4711")}}}
+	ref := sink.NewSlab(*src).At(0)
 	var w composer
 	var onWay queue.Queue[Message]
 	p := &Producer{fixedFields: appendText(nil, 1, "default/bench/out")}
@@ -23,7 +24,9 @@ func BenchmarkEntries(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		n++
-		onWay.Push(queued(int64(n)<<10, src))
+		m := Message{ID: int64(n) << 10, Source: ref, Size: Size(ref, int64(n)<<10)}
+		m.Size = m.batchedSize()
+		onWay.Push(m)
 		if onWay.Len() < 1000 {
 			continue
 		}

@@ -31,7 +31,7 @@ type composer struct {
 //	[total][command size][BaseCommand SEND][0x0e01][CRC-32C of what follows][metadata size][MessageMetadata][payload]
 func (w *composer) entry(p *Producer, pid uint64, msgs []Message, publishTime int64, limit int) (int, error) {
 	first, last := &msgs[0], &msgs[len(msgs)-1]
-	payload, plain := first.Source.Value, 0
+	payload, plain := first.Source.Value(), 0
 	if p.o.Batching {
 		payload = nil
 		for i := range msgs {

@@ -15,7 +15,7 @@ type Message struct {
 
 	// Source is encoded anew for each attempt, so it must not change until its receipt, or until
 	// [Producer.Stop] or [Producer.Close] returns. Its key must be UTF-8 unless the key has a schema.
-	Source *sink.Message
+	Source sink.Ref
 
 	Size int // the result of [Size]; Send replaces it with the size in a batch
 
@@ -25,7 +25,7 @@ type Message struct {
 
 // NewMessage returns a message with nothing but a payload.
 func NewMessage(id int64, payload []byte) Message {
-	src := &sink.Message{Value: payload}
+	src := sink.NewSlab(sink.Message{Value: payload}).At(0)
 	return Message{ID: id, Source: src, Size: Size(src, id)}
 }
 
@@ -33,30 +33,29 @@ func NewMessage(id int64, payload []byte) Message {
 // sees them without compression, less what is the same for all messages of a
 // producer (PulsarApi.proto, MessageMetadata). Of two messages of a producer the
 // one with the larger Size is the larger on the wire.
-func Size(m *sink.Message, id int64) int {
-	n := protowire.SizeBytes(len(m.Value)) + protowire.SizeVarint(uint64(id)) + entryKeySize(m)
-	if m.Value == nil {
+func Size(m sink.Ref, id int64) int {
+	key, value := m.Key(), m.Value()
+	n := protowire.SizeBytes(len(value)) + protowire.SizeVarint(uint64(id)) + keySize(key, m.Schema())
+	if value == nil {
 		n += 3 // null_value
 	}
-	for i := range m.Headers {
-		h := &m.Headers[i]
-		if size := shortHeaderSize(h); size < 1<<7 {
-			n += 2 + size
-		} else {
-			n += 1 + protowire.SizeBytes(headerSize(h))
-		}
+	if text := m.Size() - len(key) - len(value); shortHeaderBytes+text < 1<<7 { // so each header is short
+		return n + text + m.HeaderCount()*(2+shortHeaderBytes)
+	}
+	for name, value := range m.Headers() {
+		n += 1 + protowire.SizeBytes(headerSize(name, value))
 	}
 	return n
 }
 
 // appendMetadata appends the fields of MessageMetadata that describe an unbatched message.
-func appendMetadata(b []byte, m *sink.Message) []byte {
-	b = appendHeaders(b, metadataProperties, m.Headers)
+func appendMetadata(b []byte, m sink.Ref) []byte {
+	b = appendHeaders(b, metadataProperties, m)
 	b = appendEntryKey(b, m)
-	if m.Time > 0 {
-		b = appendNum(b, metadataEventTime, uint64(m.Time))
+	if time := m.Info().Time; time > 0 {
+		b = appendNum(b, metadataEventTime, uint64(time))
 	}
-	if m.Value == nil {
+	if m.Value() == nil {
 		b = appendBool(b, metadataNullValue, true)
 	}
 	return b
@@ -68,20 +67,21 @@ func appendMetadata(b []byte, m *sink.Message) []byte {
 func appendBatch(b []byte, msgs []Message) []byte {
 	for i := range msgs {
 		m := msgs[i].Source
+		value, time := m.Value(), m.Info().Time
 		start := len(b)
 		b = append(b, 0, 0, 0, 0)
-		b = appendHeaders(b, singleProperties, m.Headers)
+		b = appendHeaders(b, singleProperties, m)
 		b = appendKey(b, singlePartitionKey, singlePartitionKeyB64Encoded, m)
-		b = binary.AppendUvarint(append(b, singlePayloadSize<<3), uint64(len(m.Value)))
-		if m.Time > 0 {
-			b = binary.AppendUvarint(append(b, singleEventTime<<3), uint64(m.Time))
+		b = binary.AppendUvarint(append(b, singlePayloadSize<<3), uint64(len(value)))
+		if time > 0 {
+			b = binary.AppendUvarint(append(b, singleEventTime<<3), uint64(time))
 		}
 		b = binary.AppendUvarint(append(b, singleSequenceID<<3), uint64(msgs[i].ID))
-		if m.Value == nil {
+		if value == nil {
 			b = append(b, singleNullValue<<3, 1)
 		}
 		binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-4))
-		b = append(b, m.Value...)
+		b = append(b, value...)
 	}
 	return b
 }
@@ -91,71 +91,77 @@ func appendBatch(b []byte, msgs []Message) []byte {
 func (m *Message) batchedSize() int {
 	src := m.Source
 	size := m.Size + 4 + 2 // the metadata size, and the tags of payload_size and sequence_id
-	if src.Time > 0 {
-		size += 1 + protowire.SizeVarint(uint64(src.Time))
+	if time := src.Info().Time; time > 0 {
+		size += 1 + protowire.SizeVarint(uint64(time))
 	}
-	if src.Value == nil {
+	if src.Value() == nil {
 		size--
 	}
-	if len(src.Key) > 0 && src.Schema.IsKeyValue() {
+	if src.Schema().IsKeyValue() && len(src.Key()) > 0 {
 		size--
 	}
 	return size
 }
 
 // appendHeaders appends a KeyValue for each header. n is below 16.
-func appendHeaders(b []byte, n protowire.Number, headers []sink.Header) []byte {
+func appendHeaders(b []byte, n protowire.Number, m sink.Ref) []byte {
 	tag := byte(n<<3 | lengthDelimited)
-	for i := range headers {
-		h := &headers[i]
-		if size := shortHeaderSize(h); size < 1<<7 {
-			b = append(b, tag, byte(size), propertyKey<<3|lengthDelimited, byte(len(h.Name)))
-			b = append(append(b, h.Name...), propertyValue<<3|lengthDelimited, byte(len(h.Value)))
-			b = append(b, h.Value...)
+	for name, value := range m.Headers() {
+		if size := shortHeaderBytes + len(name) + len(value); size < 1<<7 {
+			b = append(b, tag, byte(size), propertyKey<<3|lengthDelimited, byte(len(name)))
+			b = append(append(b, name...), propertyValue<<3|lengthDelimited, byte(len(value)))
+			b = append(b, value...)
 			continue
 		}
-		b = protowire.AppendVarint(append(b, tag), uint64(headerSize(h)))
-		b = appendText(b, propertyKey, h.Name)
-		b = appendData(b, propertyValue, h.Value)
+		b = appendProperty(b, n, name, value)
 	}
 	return b
 }
 
-// headerSize returns the size of a KeyValue's fields.
-func headerSize(h *sink.Header) int {
-	return 2 + protowire.SizeBytes(len(h.Name)) + protowire.SizeBytes(len(h.Value))
+// appendProperty appends a KeyValue of any size as field n, which is below 16.
+func appendProperty(b []byte, n protowire.Number, name, value []byte) []byte {
+	b = protowire.AppendVarint(append(b, byte(n<<3|lengthDelimited)), uint64(headerSize(name, value)))
+	return appendData(appendData(b, propertyKey, name), propertyValue, value)
 }
 
-// shortHeaderSize equals headerSize if it is below 128, because all lengths then take one byte.
-func shortHeaderSize(h *sink.Header) int { return 4 + len(h.Name) + len(h.Value) }
+// headerSize returns the size of a KeyValue's fields.
+func headerSize(name, value []byte) int {
+	return 2 + protowire.SizeBytes(len(name)) + protowire.SizeBytes(len(value))
+}
+
+// shortHeaderBytes are the tags and lengths in a headerSize below 128, where all lengths take one byte.
+const shortHeaderBytes = 4
 
 // appendEntryKey appends the key as fields of MessageMetadata.
-func appendEntryKey(b []byte, m *sink.Message) []byte {
+func appendEntryKey(b []byte, m sink.Ref) []byte {
 	return appendKey(b, metadataPartitionKey, metadataPartitionKeyB64Encoded, m)
 }
 
 // appendKey appends the key as field n, which is below 16. A key with a schema travels in
 // base64, which the field flag indicates.
-func appendKey(b []byte, n, flag protowire.Number, m *sink.Message) []byte {
-	if len(m.Key) == 0 {
+func appendKey(b []byte, n, flag protowire.Number, m sink.Ref) []byte {
+	key := m.Key()
+	if len(key) == 0 {
 		return b
 	}
 	b = append(b, byte(n<<3|lengthDelimited))
-	if !m.Schema.IsKeyValue() {
-		return append(binary.AppendUvarint(b, uint64(len(m.Key))), m.Key...)
+	if !m.Schema().IsKeyValue() {
+		return append(binary.AppendUvarint(b, uint64(len(key))), key...)
 	}
-	b = protowire.AppendVarint(b, uint64(base64.StdEncoding.EncodedLen(len(m.Key))))
-	b = base64.StdEncoding.AppendEncode(b, m.Key)
+	b = protowire.AppendVarint(b, uint64(base64.StdEncoding.EncodedLen(len(key))))
+	b = base64.StdEncoding.AppendEncode(b, key)
 	return appendBool(b, flag, true)
 }
 
 // entryKeySize returns the number of bytes that appendEntryKey appends.
-func entryKeySize(m *sink.Message) int {
+func entryKeySize(m sink.Ref) int { return keySize(m.Key(), m.Schema()) }
+
+func keySize(key []byte, schema *sink.Schema) int {
 	switch {
-	case len(m.Key) == 0:
+	case len(key) == 0:
 		return 0
-	case !m.Schema.IsKeyValue():
-		return 1 + protowire.SizeBytes(len(m.Key))
+	case !schema.IsKeyValue():
+		return 1 + protowire.SizeBytes(len(key))
 	}
-	return 1 + protowire.SizeBytes(base64.StdEncoding.EncodedLen(len(m.Key))) + 3 // partition_key_b64_encoded
+	return 1 + protowire.SizeBytes(base64.StdEncoding.EncodedLen(len(key))) + 3 // partition_key_b64_encoded
 }

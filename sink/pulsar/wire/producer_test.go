@@ -247,7 +247,7 @@ func TestContent(t *testing.T) {
 	s := start(t, b, nil)
 	defer s.close()
 	src := sink.Message{Key: []byte("k"), Value: nil, Time: 77, Headers: []sink.Header{{Name: "a", Value: []byte("1")}, {Name: "名", Value: nil}}}
-	if got := headers(appendMetadata(nil, &src)); len(got) != 2 || got["a"] != "1" || got["名"] != "" {
+	if got := headers(appendMetadata(nil, sink.NewSlab(src).At(0))); len(got) != 2 || got["a"] != "1" || got["名"] != "" {
 		t.Errorf("headers are %v", got)
 	}
 	s.p.Send(message(5, &src))

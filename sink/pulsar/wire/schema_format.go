@@ -33,7 +33,7 @@ func encodeSchema(s sink.Schema) []byte {
 	b = appendData(b, schemaSchemaData, data)
 	b = appendNum(b, schemaType, typeKeyValue)
 	for _, p := range [][2]string{{keyTypeProperty, schemaNames[s.Key.Type]}, {valueTypeProperty, schemaNames[s.Type]}, {encodingProperty, separated}} {
-		b = appendHeaders(b, schemaProperties, []sink.Header{{Name: p[0], Value: []byte(p[1])}})
+		b = appendProperty(b, schemaProperties, []byte(p[0]), []byte(p[1]))
 	}
 	return b
 }

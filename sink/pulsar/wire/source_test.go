@@ -17,8 +17,7 @@ func numbered(n int64) (msgs []Message) {
 
 // reuse changes a message as its owner may once it is done.
 func reuse(m Message) {
-	clear(m.Source.Value)
-	m.Source.Value = []byte("another row")
+	copy(m.Source.Value(), "another row")
 }
 
 func checkValues(t *testing.T, b *broker) {

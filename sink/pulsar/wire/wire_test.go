@@ -49,7 +49,8 @@ func testProducer(batching bool, codec string) *Producer {
 var keyValueSchema = &sink.Schema{Key: sink.KeySchema{Type: sink.StringSchema}}
 
 func message(id int64, src *sink.Message) Message {
-	return Message{ID: id, Source: src, Size: Size(src, id)}
+	ref := sink.NewSlab(*src).At(0)
+	return Message{ID: id, Source: ref, Size: Size(ref, id)}
 }
 
 // queued returns a message as Send queues it.
@@ -120,11 +121,11 @@ func TestSize(t *testing.T) {
 		"key":    {Value: []byte("v"), Key: []byte("k")},
 		"header": {Value: []byte("v"), Headers: []sink.Header{{Name: "n"}}},
 	} {
-		if Size(larger, 1) <= Size(small, 1) {
+		if message(1, larger).Size <= message(1, small).Size {
 			t.Errorf("%s adds nothing", name)
 		}
 	}
-	if d := Size(small, 1<<40) - Size(small, 1<<20); d != 3 {
+	if d := message(1<<40, small).Size - message(1<<20, small).Size; d != 3 {
 		t.Errorf("a longer id adds %d bytes, want 3", d)
 	}
 }
@@ -151,10 +152,10 @@ func TestEncodeAllocations(t *testing.T) {
 	var w composer
 	p := testProducer(true, "none")
 	msgs := make([]Message, 100)
+	for i := range msgs {
+		msgs[i] = queued(int64(i), &src)
+	}
 	n := testing.AllocsPerRun(100, func() {
-		for i := range msgs {
-			msgs[i] = queued(int64(i), &src)
-		}
 		w.buf = w.buf[:0]
 		if _, err := w.entry(p, 1, msgs, 1, 1<<20); err != nil {
 			t.Fatal(err)
@@ -266,7 +267,7 @@ func TestHeaderLengths(t *testing.T) {
 	for _, n := range []int{0, 1, 60, 63, 119, 120, 121, 122, 123, 124, 127, 128, 129, 20_000} {
 		for _, h := range []sink.Header{{Name: "seq", Value: bytes.Repeat([]byte("v"), n)}, {Name: strings.Repeat("n", n), Value: []byte("val")}, {Name: strings.Repeat("n", n), Value: bytes.Repeat([]byte("v"), n)}} {
 			var f, pair fields
-			if err := f.parse(appendHeaders(nil, 4, []sink.Header{h})); err != nil {
+			if err := f.parse(appendHeaders(nil, 4, sink.NewSlab(sink.Message{Headers: []sink.Header{h}}).At(0))); err != nil {
 				t.Fatal(err)
 			}
 			if err := pair.parse(f.bytes(4)); err != nil || string(pair.bytes(1)) != h.Name || !bytes.Equal(pair.bytes(2), h.Value) {

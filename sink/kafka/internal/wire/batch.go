@@ -33,7 +33,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // limit; record is the encoded record's length without the
 // offset delta and its own length prefix.
 type Entry struct {
-	Message *sink.Message
+	Message sink.Ref
 	record  int32
 	Payload int32
 }
@@ -42,16 +42,9 @@ type Entry struct {
 const MaxPayload = 1 << 30
 
 // NewEntry measures m, whose accounted size is payload.
-func NewEntry(m *sink.Message, payload int) Entry {
-	n := recordFixedLen + bytesLen(m.Key) + bytesLen(m.Value) + varintLen(int64(len(m.Headers)))
-	for i := range m.Headers {
-		h := &m.Headers[i]
-		if n += len(h.Name) + len(h.Value); len(h.Name)|len(h.Value) < 64 {
-			n += 2
-		} else {
-			n += varintLen(int64(len(h.Name))) + varintLen(int64(len(h.Value)))
-		}
-	}
+func NewEntry(m sink.Ref, payload int) Entry {
+	key, headers := m.Encoded()
+	n := recordFixedLen + len(key) + bytesLen(m.Value()) + varintLen(int64(m.HeaderCount())) + len(headers)
 	return Entry{m, int32(n), int32(payload)}
 }
 
@@ -161,15 +154,19 @@ const prefetchGroup = 16
 //go:noinline
 func prefetch(entries []Entry) (sum int) {
 	for i := range entries {
-		sum += len(entries[i].Message.Key) + len(entries[i].Message.Headers)
+		m := entries[i].Message
+		sum += len(m.Value()) + m.HeaderCount()
 	}
 	for i := range entries {
 		m := entries[i].Message
-		for j := range m.Headers {
-			sum += len(m.Headers[j].Value)
+		key, headers := m.Encoded()
+		sum += int(key[0])
+		if len(headers) > 0 {
+			sum += int(headers[0]) + int(headers[len(headers)-1])
 		}
-		for at := min(len(m.Value), 1024) - 1; at >= 0; at -= 128 {
-			sum += int(m.Value[at])
+		value := m.Value()
+		for at := min(len(value), 1024) - 1; at >= 0; at -= 128 {
+			sum += int(value[at])
 		}
 	}
 	return sum
@@ -185,18 +182,9 @@ func appendRecords(dst []byte, entries []Entry) []byte {
 		dst = appendLen(dst, int(e.record)+varintLen(int64(i)))
 		dst = append(dst, 0, 0) // attributes, timestamp delta
 		dst = appendLen(dst, i)
-		dst = appendBytes(dst, m.Key)
-		dst = appendBytes(dst, m.Value)
-		dst = appendLen(dst, len(m.Headers))
-		for j := range m.Headers {
-			h := &m.Headers[j]
-			dst = append(appendLen(dst, len(h.Name)), h.Name...)
-			if h.Value == nil && m.NullHeaders {
-				dst = append(dst, 1) // the length -1
-				continue
-			}
-			dst = append(appendLen(dst, len(h.Value)), h.Value...)
-		}
+		key, headers := m.Encoded()
+		dst = appendBytes(append(dst, key...), m.Value())
+		dst = append(appendLen(dst, m.HeaderCount()), headers...)
 	}
 	return dst
 }

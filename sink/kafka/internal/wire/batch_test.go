@@ -24,7 +24,7 @@ var update = flag.Bool("update", false, "write golden files")
 func entriesOf(msgs []sink.Message) []Entry {
 	es := make([]Entry, len(msgs))
 	for i := range msgs {
-		es[i] = NewEntry(&msgs[i], msgs[i].Size())
+		es[i] = NewEntry(sink.NewSlab(msgs[i]).At(0), msgs[i].Size())
 	}
 	return es
 }

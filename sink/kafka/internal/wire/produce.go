@@ -47,7 +47,7 @@ func (c *Conn) Produce(ctx context.Context, id PartitionID, m *sink.Message, tim
 		return err
 	}
 	params := BatchParams{ProducerID: -1, Epoch: -1, Sequence: -1, Time: time.Now().UnixMilli()}
-	entries := []Entry{NewEntry(m, 0)}
+	entries := []Entry{NewEntry(sink.NewSlab(*m).At(0), 0)}
 	batch, _, err := AppendBatch(nil, params, entries, &Compressor{codec: codecNone}, nil)
 	if err != nil {
 		return err
