@@ -1,11 +1,12 @@
 package encode
 
 import (
+	"slices"
+
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
-	"slices"
 )
 
 // rowCodecs encode the rows of a plan.

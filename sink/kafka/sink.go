@@ -163,7 +163,8 @@ func (s *Sink) publish(ctx context.Context, ses *session, slab *sink.Slab, numbe
 			ses.mu.Lock()
 		}
 		if t == nil || t.t.name != topic {
-			if t = ses.topics[topic]; t == nil {
+			t = ses.topics[topic]
+			if t == nil {
 				ses.mu.Unlock()
 				known, err := s.topics.get(ctx, topic)
 				if err != nil {

@@ -13,7 +13,7 @@ import (
 type Message struct {
 	ID int64
 
-	// Source is encoded anew for each attempt, so it must not change until its receipt, or until
+	// Source is encoded again for each attempt, so it must not change until its receipt, or until
 	// [Producer.Stop] or [Producer.Close] returns. Its key must be UTF-8 unless the key has a schema.
 	Source sink.Ref
 
