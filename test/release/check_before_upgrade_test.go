@@ -194,7 +194,7 @@ func TestCheckBeforeUpgradeFrom10(t *testing.T) {
 	w.sql("CREATE TABLE users (id INT PRIMARY KEY, email VARCHAR(20), login VARCHAR(20) DEFAULT (LOWER(email)))",
 		fmt.Sprintf("CREATE USER $DB IDENTIFIED BY '%s'", w.password), "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO $DB", "GRANT SELECT ON $DB.users TO $DB")
 	rows := []string{"INSERT INTO users (id, email) VALUES ($N, 'A')"}
-	for i, table := range []string{"events", "items", "cards", "tokens", "east", "west"} {
+	for i, table := range []string{"items", "cards", "tokens", "east", "west"} {
 		w.sql("CREATE TABLE "+table+" (id INT PRIMARY KEY)", "GRANT SELECT ON $DB."+table+" TO $DB")
 		rows = append(rows, fmt.Sprintf("INSERT INTO %s VALUES (%d$N)", table, i+1))
 	}
@@ -208,7 +208,7 @@ destinations:
   - source: mysql://$DB:${MYSQL_PWD}@$HOST:$PORT/$DB
     start: snapshot
     sinks:
-      - { name: short, ` + kafka + `, tables: [$DB.events] }
+      - { name: short, ` + kafka + `, topic: "{schema}.all_{table}" }
       - { name: unwrapped, ` + kafka + `, tables: [$DB.items], mirror: true, auto_repair: { delay: 100ms, load: 100% }, topic: "{schema}.{table}",
           codec: debezium, debezium: { schemas.enable: false, unwrap: { delete.tombstone.handling.mode: rewrite } } }
       - { name: derived, ` + kafka + `, auto_repair: false, tables: [$DB.users], columns: [{ table: $DB.users, exclude: [email] }] }
