@@ -207,6 +207,7 @@ admin: { listen: "$ADMIN", token: $TOKEN }
 destinations:
   - source: mysql://$DB:${MYSQL_PWD}@$HOST:$PORT/$DB
     start: snapshot
+    snapshot: { tables: [$DB.items] } # it could repeat a row in the counted topics
     sinks:
       - { name: short, ` + kafka + `, topic: "{schema}.all_{table}" }
       - { name: unwrapped, ` + kafka + `, tables: [$DB.items], mirror: true, auto_repair: { delay: 100ms, load: 100% }, topic: "{schema}.{table}",
