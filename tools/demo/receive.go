@@ -212,7 +212,11 @@ func readKafka(ctx context.Context, brokers string, b *inbox) (wait func(), err 
 	}
 	defer admin.Close()
 	// The consumer starts before binlogmq, so it creates the topics as a mirror would.
-	settings := map[string]*string{"cleanup.policy": new("compact"), "min.compaction.lag.ms": new("86400000")}
+	settings := map[string]*string{
+		"cleanup.policy":        new("compact"),
+		"min.compaction.lag.ms": new("86400000"),
+		"max.compaction.lag.ms": new("201600000"), // a third of the default erase_within
+	}
 	created, err := admin.CreateTopics(ctx, kafkaPartitions, 1, settings, topics...)
 	if err == nil {
 		err = created.Error()
