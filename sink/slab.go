@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"slices"
+	"unsafe"
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
@@ -55,8 +56,10 @@ type Info struct {
 	More, JSON, UTF8, Snapshot bool
 }
 
-// infoBytes is the memory of an Info, and of its element of Slab.next.
-const infoBytes = 88 + 4
+const (
+	infoBytes  = int(unsafe.Sizeof(Info{}) + unsafe.Sizeof(int32(0))) // with its element of Slab.next
+	routeBytes = int(unsafe.Sizeof(route{}))
+)
 
 // NewSlab copies messages into a slab, which reports the outcome of each to its Owner.
 // The slab of messages without an owner has no OnDone.
@@ -161,6 +164,11 @@ func (s *Slab) Truncate(n int) {
 	for i := range s.infos[n:] {
 		s.payload -= int64(s.infos[n+i].size)
 	}
+	s.cut(n)
+}
+
+// cut is Truncate without the accounting of the payload.
+func (s *Slab) cut(n int) {
 	end, routes := 0, int32(0)
 	if n > 0 {
 		end, routes = s.infos[n-1].end, s.infos[n-1].route+1
@@ -176,7 +184,7 @@ func (s *Slab) Reset() {
 	clear(s.Values)
 	clear(s.metadata)
 	clear(s.infos)
-	s.Truncate(0)
+	s.cut(0)
 	s.Values, s.payload = s.Values[:0], 0
 }
 
@@ -188,7 +196,6 @@ func (s *Slab) Payload() int64 { return s.payload }
 
 // Memory returns the bytes that the slab occupies.
 func (s *Slab) Memory() int64 {
-	const routeBytes = 24
 	return int64(cap(s.Values) + cap(s.metadata) + cap(s.infos)*infoBytes + cap(s.routes)*routeBytes)
 }
 

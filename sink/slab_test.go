@@ -55,12 +55,6 @@ func TestNumberHeaders(t *testing.T) {
 	}
 }
 
-func TestInfoBytes(t *testing.T) {
-	if size := reflect.TypeFor[Info]().Size() + 4; size != infoBytes {
-		t.Errorf("infoBytes must be %d", size)
-	}
-}
-
 func TestCompletionReportsRuns(t *testing.T) {
 	failure := errors.New("failed")
 	var runs [][]int64
