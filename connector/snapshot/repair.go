@@ -20,6 +20,10 @@ import (
 // move. Its chunks are saved like all others.
 const MaxRepairBytes = 128 << 10
 
+// MaxUnsavedRepairBytes bounds such a larger request. It must fit one chunk, because the guard
+// of each chunk reads the messages of the earlier ones.
+func MaxUnsavedRepairBytes(chunkBytes int) int { return max(MaxRepairBytes, chunkBytes) }
+
 // Repair limits a request to given rows of one table. Both lists hold full row
 // images. The request is canceled if they do not fit the table when it runs.
 type Repair struct {

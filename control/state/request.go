@@ -62,7 +62,7 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 
 // NewAutomaticRequest is NewSnapshotRequest for auto_repair, whose requests need not all be saved.
 func NewAutomaticRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot.Request, error) {
-	return newSnapshotRequest(d, o, max(snapshot.MaxRepairBytes, int(d.Snapshot.ChunkBytes)))
+	return newSnapshotRequest(d, o, snapshot.MaxUnsavedRepairBytes(int(d.Snapshot.ChunkBytes)))
 }
 
 func newSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder, maxRepairBytes int) (snapshot.Request, error) {

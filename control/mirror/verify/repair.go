@@ -169,15 +169,14 @@ func (r *repairBatch) mayOutgrowState(t *table, item *repairItem) bool {
 	return r.env.opts.Automatic != nil && item.Step == stepDelete && !t.buckets[item.Bucket].decision.Charged
 }
 
-// maxBytes returns the limit of the current request. A large one must still fit one chunk, because the
-// guard of each chunk reads the messages of the earlier ones.
+// maxBytes returns the limit of the current request.
 func (r *repairBatch) maxBytes(mustBeSaved bool) int {
 	limits := &r.env.destination.Snapshot
 	exceedsRate := limits.RowsPerSecond > 0 && int64(len(r.items)) >= limits.RowsPerSecond
 	if mustBeSaved || exceedsRate || len(r.items) >= maxLargeRequestKeys {
 		return snapshot.MaxRepairBytes
 	}
-	return max(snapshot.MaxRepairBytes, int(limits.ChunkBytes))
+	return snapshot.MaxUnsavedRepairBytes(int(limits.ChunkBytes))
 }
 
 func (r *repairBatch) flush(ctx context.Context) error {
