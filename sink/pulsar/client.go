@@ -77,7 +77,7 @@ func (c *client) prepare(e *entry) {
 
 func (c *client) open(ctx context.Context, topic string, r wire.Receiver) (producer, int64, error) {
 	// The topic is taken over as the other backend does it, and given to the client.
-	first, err := c.wire.Open(ctx, c.s.exclusive(topic), make(receiptChan, 1))
+	first, err := c.wire.Open(ctx, c.s.exclusive(topic), make(wire.Outcome, 1))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -231,7 +231,7 @@ func (p *clientProducer) awaitRecovery() {
 func (p *clientProducer) verify(ctx context.Context) error {
 	o := p.c.s.exclusive(p.topic)
 	o.Access, o.Takeover = wire.Shared, nil
-	first, err := p.c.wire.Open(ctx, o, make(receiptChan, 1))
+	first, err := p.c.wire.Open(ctx, o, make(wire.Outcome, 1))
 	if err != nil {
 		return err
 	}

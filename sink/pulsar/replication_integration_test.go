@@ -48,7 +48,7 @@ func TestOnlyReplicatorsAreFenced(t *testing.T) {
 	}
 	t.Run("another producer", func(t *testing.T) {
 		topic := replicated(t)
-		other, err := observer.marker.client.Open(within(t), wire.ProducerOptions{Topic: topic, Name: "billing"}, make(receiptChan, 1))
+		other, err := observer.marker.client.Open(within(t), wire.ProducerOptions{Topic: topic, Name: "billing"}, make(wire.Outcome, 1))
 		must(t, err)
 		s := open(t, options(east, kinds[1], "second"))
 		blocked(t, s, topic, "billing")
@@ -68,7 +68,7 @@ func TestOnlyReplicatorsAreFenced(t *testing.T) {
 			defer func() { lease = errors.New("lost") }()
 			return lease
 		}
-		p, err := observer.marker.client.Open(within(t), o, make(receiptChan, 1))
+		p, err := observer.marker.client.Open(within(t), o, make(wire.Outcome, 1))
 		if err == nil {
 			p.Close()
 			t.Error("a former owner has taken the topic")

@@ -52,7 +52,7 @@ func (b *wireBackend) registerSchema(ctx context.Context, info *topicInfo, schem
 		}
 		// The broker auto-creates a topic only for a producer.
 		o := wire.ProducerOptions{Topic: where, Name: b.producerName + "/schema", Owner: b.s.opt.Owner, Schema: s.Definition, SchemaType: s.Type, KeySchema: s.Key}
-		p, err := b.wire.Open(ctx, o, make(receiptChan, 1))
+		p, err := b.wire.Open(ctx, o, make(wire.Outcome, 1))
 		if err == nil {
 			p.Close()
 		}

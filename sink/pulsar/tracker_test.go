@@ -305,7 +305,7 @@ func TestOwnerIsAsked(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.Open(limit(t), s.exclusive(topic), make(receiptChan, 1)); !errors.Is(err, context.Canceled) {
+	if _, err := c.Open(limit(t), s.exclusive(topic), make(wire.Outcome, 1)); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 }

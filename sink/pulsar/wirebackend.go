@@ -2,6 +2,7 @@ package pulsar
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -109,7 +110,7 @@ func (b *wireBackend) deduplicates(ctx context.Context, topic string) (bool, err
 	ctx, cancel := context.WithTimeout(ctx, b.s.opt.timeout())
 	defer cancel()
 	o := wire.ProducerOptions{Topic: topic, Name: b.s.opt.producerName(), Access: wire.Shared} // other sinks test here too
-	receipt := make(receiptChan, 1)
+	receipt := make(wire.Outcome, 1)
 	p, err := b.wire.Open(ctx, o, receipt)
 	if err != nil {
 		return false, err
@@ -122,7 +123,7 @@ func (b *wireBackend) deduplicates(ctx context.Context, topic string) (bool, err
 		err = fmt.Errorf("no receipt: %w", ctx.Err())
 	}
 	p.Close()
-	if err != nil {
+	if err != nil && !errors.Is(err, wire.ErrDeduplicated) {
 		return false, err
 	}
 	p, err = b.wire.Open(ctx, o, receipt)
@@ -131,20 +132,6 @@ func (b *wireBackend) deduplicates(ctx context.Context, topic string) (bool, err
 	}
 	defer p.Close()
 	return p.LastSequenceID() == id, nil
-}
-
-// receiptChan receives the result of one message.
-type receiptChan chan error
-
-func (f receiptChan) Receipt([]int64, bool) { f.put(nil) }
-
-func (f receiptChan) Failure(_ int64, err error) { f.put(err) }
-
-func (f receiptChan) put(err error) {
-	select {
-	case f <- err:
-	default:
-	}
 }
 
 func (b *wireBackend) lastError() error { return b.wire.Complaint() }

@@ -9,7 +9,7 @@ var pulsarMutants = []mutant{
 		"p.heldBySameName(refusal)) && p.owner() == nil", "p.heldBySameName(refusal))", replicationTest},
 	{"I14", "Pulsar: another application's producer is not fenced", "pulsar.Sink.onlyReplicators",
 		"|| len(stats.Publishers) > 0", "", replicationTest},
-	{"I14", "Pulsar: a deduplicated marker counts as not written", "wire.receiptChan.Receipt",
+	{"I14", "Pulsar: a deduplicated marker counts as not written", "wire.Outcome.Receipt",
 		"if duplicate {", "if false {", "-run TestDeduplicatedRegisterWriteFails wire"},
 	{"I17", "Pulsar: a policy that cannot be read is not safe", "pulsar.clusterView.inspect",
 		`state.KeepsRows = state.CompactCommand == ""`, `state.KeepsRows = state.CompactCommand == "" || state.PolicyUnknown`,

@@ -3,7 +3,6 @@ package wire
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"sync/atomic"
 )
@@ -19,8 +18,6 @@ var (
 	registerWriter   = rand.Text()
 	registerSequence atomic.Int64
 )
-
-var errDeduplicated = errors.New("the broker dropped the write as a duplicate")
 
 // Register stores one small value as the last message of a topic. That message
 // stays in the backlog of a durable subscription, so the broker neither trims it
@@ -110,7 +107,7 @@ func (g *Register) Release(ctx context.Context) error {
 }
 
 func (g *Register) produce(ctx context.Context, writer, value string) error {
-	receipt := make(receiptChan, 1)
+	receipt := make(Outcome, 1)
 	p, err := g.client.Open(ctx, ProducerOptions{Topic: g.topic, Name: writer + "/" + registerWriter}, receipt)
 	if err != nil {
 		return err
@@ -121,30 +118,9 @@ func (g *Register) produce(ctx context.Context, writer, value string) error {
 	// Each attempt needs a higher ID, because the broker may have stored one that failed.
 	p.Send(NewMessage(registerSequence.Add(1), []byte(value)))
 	select {
-	case err := <-receipt:
+	case err := <-receipt: // a duplicate may not be in the topic, so Write must not release the previous value
 		return err
 	case <-ctx.Done():
 		return fmt.Errorf("no receipt from %s: %w", g.topic, ctx.Err())
-	}
-}
-
-// receiptChan receives the result of one message.
-type receiptChan chan error
-
-func (c receiptChan) Receipt(_ []int64, duplicate bool) {
-	var err error
-	// A duplicate may not be in the topic, so Write must not release the previous value.
-	if duplicate {
-		err = errDeduplicated
-	}
-	c.put(err)
-}
-
-func (c receiptChan) Failure(_ int64, err error) { c.put(err) }
-
-func (c receiptChan) put(err error) {
-	select {
-	case c <- err:
-	default:
 	}
 }

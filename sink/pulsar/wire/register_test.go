@@ -19,8 +19,8 @@ func TestDeduplicatedRegisterWriteFails(t *testing.T) {
 		b.topic("marker").persisted[name] = next
 	})
 	register := c.Register("marker")
-	if err := register.produce(t.Context(), "sink", "a"); !errors.Is(err, errDeduplicated) {
-		t.Errorf("the first attempt: got %v, want %v", err, errDeduplicated)
+	if err := register.produce(t.Context(), "sink", "a"); !errors.Is(err, ErrDeduplicated) {
+		t.Errorf("the first attempt: got %v, want %v", err, ErrDeduplicated)
 	}
 	if err := register.produce(t.Context(), "sink", "a"); err != nil {
 		t.Errorf("the second attempt: %v", err)
