@@ -5,7 +5,12 @@ import (
 	"iter"
 )
 
-const scanBytes = 1 << 20 // size of one Fetch
+// A broker cuts its answer off within a batch, which the next Fetch transfers again. Large
+// fetches waste less, but many readers stop within their first one.
+const (
+	firstFetchBytes = 64 << 10
+	laterFetchBytes = 4 << 20
+)
 
 // Errors of reading a partition.
 var (
@@ -29,9 +34,10 @@ type LogReader interface {
 // error is the last element.
 func ReadBatches(l LogReader, from, end int64) iter.Seq2[*BatchHeader, error] {
 	return func(yield func(*BatchHeader, error) bool) {
-		for at := max(from, 0); at < end; {
+		size := int32(firstFetchBytes)
+		for at := max(from, 0); at < end; size = laterFetchBytes {
 			before := at
-			batches, err := l.Fetch(at, scanBytes)
+			batches, err := l.Fetch(at, size)
 			if errors.Is(err, ErrOutOfRange) {
 				if at, err = l.Start(); err == nil && at <= before {
 					err = ErrLogMoves
