@@ -83,6 +83,9 @@ func (a *app) printReload(r admin.ReloadResult) {
 	for i, warning := range r.Warnings {
 		repeated := slices.Contains(r.Repeated, warning) || slices.Contains(r.Warnings[:i], warning)
 		warning, commands := cutTopicCommands(warning)
+		if m := errcode.Parse(warning); !a.outIsTerminal && strings.Contains(m.Fix, "\n") {
+			warning, commands = m.Summary(), m.Hint() // on one line, the commands could not be pasted
+		}
 		switch {
 		case !a.outIsTerminal && repeated:
 			a.printf("warning: (repeated) %s", withoutControls(warning))
