@@ -62,7 +62,7 @@ func (s *supervisor) status() admin.Destination {
 		out.LagSeconds = 0
 		out.LagUnknown = true
 		out.Connected, out.Since, out.LagKnown, out.Sinks, out.Snapshot = false, "", false, nil, nil
-	case now.err != nil:
+	case now.err != nil && !now.pipeline.hasStopBesides(now.err):
 		out.Error = statusText(now.err)
 	}
 	out.StartPending = now.phase != running && s.awaitsStart()

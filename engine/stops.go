@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -27,6 +29,16 @@ func (p *pipeline) showStop(client string, err error, patience time.Duration) er
 		_ = retry.Sleep(p.soft, recordPoll) // the condition notices a stop
 	}
 	return p.failures.withAdvice(client, err)
+}
+
+// hasStopBesides reports whether err has only the failures of the sinks, which show those themselves,
+// although the reader has stopped too. p may be nil.
+func (p *pipeline) hasStopBesides(err error) bool {
+	if p == nil {
+		return false
+	}
+	sinks, failed := context.Cause(p.soft).(*allSinksFailed)
+	return failed && errors.Is(err, sinks.error) && !isSourceFailure(err) && p.sourceError() != nil
 }
 
 // showSourceError is showStop for the status of a connector, which also has errors that it retries.

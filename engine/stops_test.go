@@ -1,12 +1,15 @@
 package engine
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
@@ -24,5 +27,26 @@ func TestShowStopWaitsForTheRecord(t *testing.T) {
 			}
 			time.Sleep(delay)
 		})
+	}
+}
+
+func TestFailedSinksDoNotHideTheReadersStop(t *testing.T) {
+	readerStop := &server.DestinationError{Err: errcode.SinkRuleUnmatched.New("a typo")}
+	sinkStop := errors.Join(errcode.EngineDefaultChanged.New("tombstones"))
+	for name, c := range map[string]struct {
+		reader, sinks, ended error
+		want                 bool
+	}{
+		"both":                   {readerStop, sinkStop, sinkStop, true},
+		"only the sinks":         {nil, sinkStop, sinkStop, false},
+		"the sinks repeat it":    {readerStop, readerStop, readerStop, false},
+		"a later attempt failed": {readerStop, sinkStop, errors.New("no lease"), false},
+	} {
+		soft, stop := context.WithCancelCause(t.Context())
+		stop(&allSinksFailed{c.sinks})
+		p := &pipeline{soft: soft, final: &server.DestinationStatus{Err: c.reader}}
+		if got := p.hasStopBesides(errcode.EngineFailed.Wrap(c.ended)); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
 	}
 }
