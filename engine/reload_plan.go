@@ -63,9 +63,8 @@ func (u *update) restartsWhole() bool {
 // changesSink reports whether the sink is added, removed or edited.
 func (u *update) changesSink(name string) bool {
 	old, next := u.old.FindSink(name), u.next.FindSink(name)
-	// time_zone: UTC is the default, but it ends a stop.
-	choosesZone := old != nil && next != nil && factory.ShiftsSilently(old) && !next.OmitsTimeZone()
-	return u.old.global.StopTimeout != u.next.global.StopTimeout || choosesZone || len(configdiff.Compare(old, next)) > 0
+	mayEndStop := old != nil && next != nil && factory.WritesOutDefault(old, next)
+	return u.old.global.StopTimeout != u.next.global.StopTimeout || mayEndStop || len(configdiff.Compare(old, next)) > 0
 }
 
 func (u *update) actions() (actions []string) {

@@ -103,6 +103,13 @@ func WithFrozenDefaults(d *config.Destination) *config.Destination {
 	return &former
 }
 
+// WritesOutDefault reports whether an edit adds a key whose omission can stop a sink. The edit
+// ends that stop even if its value is the default, and so changes no setting.
+func WritesOutDefault(old, next *config.Sink) bool {
+	choosesZone := ShiftsSilently(old) && !next.OmitsTimeZone()
+	return choosesZone || slices.ContainsFunc(sinkDefaults, func(def sinkDefault) bool { return def.omitted(old) && !def.omitted(next) })
+}
+
 // savedSink returns s with the values of sinkDefaults that saved output settings have.
 func savedSink(s *config.Sink, saved *bridge.Recipe) (*config.Sink, error) {
 	earlier, err := WithCodec(s, saved.CodecID)

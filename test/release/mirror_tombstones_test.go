@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/testenv"
+	"github.com/binlogmq/binlogmq/test/workload"
 )
 
 // TestNewTombstonesWaitForTheReplay kills 1.0 after changes whose messages now have a tombstone more. The
@@ -84,5 +85,37 @@ func TestNewTombstonesWaitForTheReplay(t *testing.T) {
 			tables := s.Notes().Tables
 			return len(tables) != 1 || tables[0].State != admin.TableEqual
 		})
+	})
+}
+
+// The line that accepts a new default changes no setting, but a reload must still resume the sink.
+func TestReloadAcceptsNewTombstones(t *testing.T) {
+	t.Parallel()
+	old, current := checkout(t, release10), process.Binary(t)
+	w := newWorkspace(t, testenv.MySQL(t, "mysql"))
+	w.sql("CREATE TABLE items (id INT PRIMARY KEY)")
+	w.configure(`
+    tables: [$DB.*]
+    sinks:
+      - { name: other, file: { path: $DIR/other.jsonl } }
+      - { name: unwrapped, kafka: { brokers: [$KAFKA] }, topic: "{schema}.{table}", mirror: true, codec: debezium,
+          debezium: { schemas.enable: false, unwrap: { delete.tombstone.handling.mode: rewrite } } }`)
+	p := w.start(old.binary)
+	w.awaitSnapshot(p)
+	w.sql("INSERT INTO items VALUES (1)")
+	w.catchUp(p)
+	p.Stop()
+
+	p = w.launch(current)
+	p.Await("the stop", patience, func(r *admin.Report) bool {
+		return slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool { return strings.Contains(s.Error, "ENGINE_DEFAULT_CHANGED") })
+	})
+	w.sql("DELETE FROM items")
+	w.edit("mirror: true,", "mirror: true, tombstones: true,")
+	if out := w.mustRun(current, "reload"); !strings.Contains(out, w.expand("restart sink $DB/unwrapped")) {
+		t.Fatalf("reload leaves the sink stopped:\n%s", out)
+	}
+	process.Eventually(t, "the tombstone", patience, func() bool {
+		return slices.ContainsFunc(w.topic("$DB.items"), func(m workload.Message) bool { return m.Value == nil })
 	})
 }

@@ -138,11 +138,17 @@ func (w *workspace) mustRun(binary, line string) string {
 	return out
 }
 
-// start runs config.yaml, and waits until the source is connected.
-func (w *workspace) start(binary string) *process.Child {
+// launch runs config.yaml.
+func (w *workspace) launch(binary string) *process.Child {
 	w.t.Helper()
 	options := process.Options{Binary: binary, Dir: w.dir, Env: []string{"MYSQL_PWD=" + w.password}}
-	p := process.StartFile(w.t, filepath.Join(w.dir, "config.yaml"), w.admin, options)
+	return process.StartFile(w.t, filepath.Join(w.dir, "config.yaml"), w.admin, options)
+}
+
+// start is launch, and waits until the source is connected.
+func (w *workspace) start(binary string) *process.Child {
+	w.t.Helper()
+	p := w.launch(binary)
 	p.Await("streaming", patience, func(r *admin.Report) bool { return r.Ready() && r.Destinations[0].Connected })
 	return p
 }
