@@ -17,6 +17,7 @@ func TestKnownSchedules(t *testing.T) {
 		"one cursor has only a file, and one only GTIDs":   "gtids=true cluster=true start=snapshot on_lost_position=earliest kafka=a takeover:6 broker:9 wipe:2 recover:4 sink:0 large:0 tables:5 restore:7",
 		"a restore removes an unreadable transaction":      "cluster=true broker:10 unreadable:4 restore:2 write:5 unreadable:1 write:2 delete:2",
 		"crash while lost cursors are replaced":            "gtids=true start=snapshot on_lost_position=earliest kill:3 sink:8 wipe:10 write:4 crash:11 tables:10 tables:2 restore:3 sink:4 tables:10 recover:2",
+		"a sink leaves before it saves an added table":     "cluster=true start=snapshot on_lost_position=earliest tables:7 rewind:0 tables:0 sink:9",
 		"detached twice during the first snapshot":         "gtids=true start=snapshot write:4 sink:5 tables:10 tables:3",
 		"detached twice during a requested snapshot":       "gtids=true cluster=true hang:4 snapshot:4 tables:1 sink:10 sink:7 tables:3",
 		"failover attaches a sink that lacks chunks":       "gtids=true cluster=true standby:7 sink:7 broker:0 snapshot:8 failover:5",

@@ -240,13 +240,14 @@ func (s *state) pay(client string) {
 	s.Owed = s.Owed.without(func(c string, _ *Request) bool { return c == client })
 }
 
-// willPay reports whether an earlier payment for the same rows has yet to begin. A client that
-// is detached twice during one request owes it twice, but needs the rows only once.
+// willPay reports whether another request for the same rows has yet to begin, and only repeats the
+// debt. A client that is detached twice during one request is owed it twice. One that leaves before it
+// has saved an added table requests that again when it returns. Both need the rows only once.
 func (s *state) willPay(client string, debt *Request) bool {
 	return slices.ContainsFunc(s.Queue, func(q Request) bool {
 		progress, _ := s.progressOf(q.ID)
-		isPayment := strings.HasPrefix(q.ID, MissedPrefix) && q.reaches(client)
-		return isPayment && !progress.Begun() && q.Reason == debt.Reason && q.SameRows(debt)
+		isRepetition := strings.HasPrefix(q.ID, MissedPrefix) || q.Reason == ReasonAdded
+		return isRepetition && q.reaches(client) && !progress.Begun() && q.Reason == debt.Reason && q.SameRows(debt)
 	})
 }
 
