@@ -145,7 +145,7 @@ func (a *app) tail(ctx context.Context, o *tailOptions) error {
 	if err != nil {
 		return err
 	}
-	tables := strings.Join(d.Tables, ", ")
+	tables := strings.Join(slices.Compact(slices.Clone(d.Tables)), ", ") // config has repeated the URL's database
 	if tables == tablefilter.All {
 		tables = "all tables"
 	}

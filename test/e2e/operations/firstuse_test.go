@@ -205,6 +205,6 @@ func TestTailOfAMissingDatabase(t *testing.T) {
 	db.Exec("GRANT SELECT ON absent.* TO early")
 	tail := shell{t, t.TempDir(), "early"}.start("tail", "mysql://early@"+db.Addr+"/absent")
 	tail.await(tail.stderr, "absent.* matches no table")
-	tail.await(tail.stderr, "Waiting for changes")
+	tail.await(tail.stderr, "Waiting for changes to absent.*. ")
 	tail.interrupt()
 }
