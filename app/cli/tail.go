@@ -103,16 +103,22 @@ func (o *tailOptions) config() (*config.Config, error) {
 		sink.DDLTopic = "ddl"
 	}
 	d.Sinks = []config.Sink{sink}
+	cfg, err := o.resolve(d)
+	if err != nil {
+		return nil, err
+	}
+	// tail only shows the changes, so it names the tables that the URL implies. They then need no grants.
+	d.Tables = cfg.Destinations[0].Tables
+	if tablefilter.Implicit(d.Tables) {
+		d.Tables = slices.Insert(d.Tables, 0, tablefilter.All)
+	}
+	return o.resolve(d)
+}
+
+func (o *tailOptions) resolve(d config.Destination) (*config.Config, error) {
 	cfg, err := (&config.Config{Destinations: []config.Destination{d}, Log: config.Log{Level: o.logLevel}}).Resolve()
 	if err != nil {
 		return nil, configError{err}
-	}
-	// tail only shows the changes, so it names its tables, which then need no grants.
-	switch d := &cfg.Destinations[0]; {
-	case tablefilter.Implicit(d.Tables):
-		d.Tables = slices.Insert(d.Tables, 0, tablefilter.All)
-	case cfg.ImpliedDatabase(d) != "":
-		d.Tables = slices.Insert(d.Tables, 0, d.Tables[0])
 	}
 	return cfg, nil
 }
@@ -145,7 +151,7 @@ func (a *app) tail(ctx context.Context, o *tailOptions) error {
 	if err != nil {
 		return err
 	}
-	tables := strings.Join(slices.Compact(slices.Clone(d.Tables)), ", ") // config has repeated the URL's database
+	tables := strings.Join(d.Tables, ", ")
 	if tables == tablefilter.All {
 		tables = "all tables"
 	}
