@@ -15,7 +15,7 @@ require (
 	github.com/aws/smithy-go v1.35.1
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/go-logr/logr v1.4.4
-	github.com/go-mysql-org/go-mysql v1.16.0 // 1.17.1 garbles long passwords after a switch of authentication plugin
+	github.com/go-mysql-org/go-mysql v1.18.0
 	github.com/go-zookeeper/zk v1.0.4
 	github.com/klauspost/compress v1.21.1
 	github.com/magiconair/properties v1.19.0

@@ -151,36 +151,30 @@ func (d Dialer) dial(ctx context.Context, address string, afterGreeting time.Dur
 }
 
 // answer logs in on a socket whose greeting has been read. d.TLS is ready for this address.
-func (d Dialer) answer(ctx context.Context, address string, socket net.Conn, g greeting) (_ *client.Conn, err error) {
-	defer func() {
-		if problem := recover(); problem != nil { // go-mysql does not check the lengths of these packets
-			err = fmt.Errorf("the server's greeting or its answer to the login is malformed: %v", problem)
-		}
-	}()
+func (d Dialer) answer(ctx context.Context, address string, socket net.Conn, g greeting) (*client.Conn, error) {
 	raw := &loginConn{Conn: rawsock.Wrap(socket), unread: g.packet}
 	conf := d.TLS
 	if conf == nil {
 		conf, raw.encryption = d.chooseTLS(address, socket.RemoteAddr(), g)
 	}
 	network := socket.LocalAddr().Network()
-	if conf == nil && !d.allowsClearPassword(socket.RemoteAddr()) {
-		raw.secret = d.Password
-	}
 	conn, err := client.ConnectWithDialer(ctx, network, address, d.User, d.Password, "", func(context.Context, string, string) (net.Conn, error) {
 		return rawsock.NewInbox(raw, socket.(syscall.Conn))
 	}, func(c *client.Conn) error {
 		c.SetTLSConfig(conf)
+		if d.allowsClearPassword(socket.RemoteAddr()) {
+			c.AllowCleartextPasswords()
+		}
 		c.SetAttributes(map[string]string{"program_name": "binlogmq"})
 		return nil
 	})
 	switch {
 	case err == nil:
-		raw.secret = ""
 		if secure, ok := conn.Conn.Conn.(*tls.Conn); ok {
 			raw.encryption = describeTLS(conf, secure)
 		}
 		return conn, nil
-	case raw.withheld:
+	case errors.Is(err, mysql.ErrClearPasswordNotSecure):
 		err = ErrClearPassword
 	case conf != nil && failedHandshake(err, g):
 		err = &handshakeError{error: err, server: serverKey{address, g.version}, optional: d.TLS == nil, old: g.isOld()}

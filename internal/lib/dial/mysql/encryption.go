@@ -62,13 +62,15 @@ func (d Dialer) chooseTLS(address string, remote net.Addr, g greeting) (*tls.Con
 	return optionalTLS, Encryption{}
 }
 
-// allowsClearPassword reports whether a connection without TLS may carry the password itself.
+// ErrClearPassword is the error of a login that would have revealed its password to the network.
+var ErrClearPassword = errors.New("the server asks for the password in clear text, and the connection is not encrypted")
+
+// allowsClearPassword reports whether a TCP connection without TLS may carry the password itself.
 // A proxy on this host, such as that of Cloud SQL, offers no TLS and encrypts the rest of the way.
 // But a loopback address can also be a plain relay, so the user must have turned TLS off.
 func (d Dialer) allowsClearPassword(remote net.Addr) bool {
 	tcp, isTCP := remote.(*net.TCPAddr)
-	localProxy := isTCP && tcp.IP.IsLoopback() && d.DisableTLS
-	return !isTCP || localProxy
+	return isTCP && tcp.IP.IsLoopback() && d.DisableTLS
 }
 
 func describeTLS(conf *tls.Config, c *tls.Conn) Encryption {
@@ -107,7 +109,7 @@ func mayFallBack(err error) *handshakeError {
 	return nil
 }
 
-// IsTLSError reports whether TLS has failed. It also goes by the text, because go-mysql keeps no more of most errors.
+// IsTLSError reports whether TLS has failed. It also goes by the text, because most of those errors have no type.
 func IsTLSError(err error) bool {
 	text := err.Error()
 	return errors.As(err, new(*handshakeError)) ||

@@ -3,7 +3,6 @@ package mysql
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
 	"regexp"
@@ -58,19 +57,11 @@ func (g greeting) isOld() bool {
 	return strings.HasPrefix(version, "5.")
 }
 
-// ErrClearPassword is the error of a login that would have revealed its password to the network.
-var ErrClearPassword = errors.New("the server asks for the password in clear text, and the connection is not encrypted")
-
 // loginConn is the socket as go-mysql sees it, below any TLS.
 type loginConn struct {
 	net.Conn
 	unread     []byte // of the greeting
 	encryption Encryption
-
-	// go-mysql follows a switch to mysql_clear_password on any connection, and has no option
-	// against that. So Write withholds the packet, which is the password and a zero byte.
-	secret   string // "" if it may be sent, and after the login
-	withheld bool
 }
 
 func (c *loginConn) Read(p []byte) (int, error) {
@@ -80,13 +71,4 @@ func (c *loginConn) Read(p []byte) (int, error) {
 	n := copy(p, c.unread)
 	c.unread = c.unread[n:]
 	return n, nil
-}
-
-func (c *loginConn) Write(p []byte) (int, error) {
-	const header = 4
-	if c.secret != "" && len(p) > header && string(p[header:]) == c.secret+"\x00" {
-		c.withheld = true
-		return 0, ErrClearPassword
-	}
-	return c.Conn.Write(p)
 }

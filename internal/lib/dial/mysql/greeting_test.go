@@ -46,10 +46,11 @@ func FuzzGreeting(f *testing.F) {
 	})
 }
 
-// standIn asks each login for its password in clear text, and accepts it. It hangs up at its first handshakes.
+// standIn accepts each login. It hangs up at its first handshakes.
 type standIn struct {
 	version    string
 	withoutTLS bool
+	usesPAM    bool // it asks for the password in clear text
 	hangUps    int64
 	edit       func(certificate []byte) // may be nil
 	handshakes atomic.Int64
@@ -102,11 +103,14 @@ func (s *standIn) serve(raw net.Conn, conf *tls.Config) {
 		c.Sequence = 2
 		_, _ = c.ReadPacket()
 	}
-	send([]byte("\xfe" + mysql.AUTH_CLEAR_PASSWORD + "\x00"))
-	if _, err := c.ReadPacket(); err == nil {
+	if s.usesPAM {
+		send([]byte("\xfe" + mysql.AUTH_CLEAR_PASSWORD + "\x00"))
+		if _, err := c.ReadPacket(); err != nil {
+			return
+		}
 		s.passwords.Add(1)
-		send([]byte{mysql.OK_HEADER, 0, 0, 0, 0, 0, 0})
 	}
+	send([]byte{mysql.OK_HEADER, 0, 0, 0, 0, 0, 0})
 }
 
 func TestFallingBackToClearText(t *testing.T) {
@@ -158,7 +162,7 @@ func TestClearPasswordNeedsTLSOrALocalServer(t *testing.T) {
 		{"unix", filepath.Join(t.TempDir(), "s"), true, false, nil},
 		{"unix", filepath.Join(t.TempDir(), "s"), false, true, nil},
 	} {
-		server := &standIn{version: "8.4.2", withoutTLS: c.proxy}
+		server := &standIn{version: "8.4.2", withoutTLS: c.proxy, usesPAM: true}
 		conn, err := Dialer{User: "u", Password: "p", DisableTLS: c.disable}.Dial(t.Context(), server.listen(t, c.network, c.address))
 		if sent := server.passwords.Load() > 0; !errors.Is(err, c.want) || sent != (c.want == nil) {
 			t.Errorf("%+v: sent %t, %v", c, sent, err)
