@@ -3,9 +3,10 @@
 package pipeline
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -13,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/test/process"
@@ -113,35 +116,47 @@ func (r *run) noise() (stop func()) {
 	return stop
 }
 
-// widen gives the tables' topics of a target so many partitions.
+// widen sets the partition count of a target's topics. A table has no topic before its first change.
 func widen(t *testing.T, to target, partitions int) {
 	t.Helper()
+	widened := 0
 	for _, table := range workload.Tables {
-		switch to := to.(type) {
-		case *sequencedTarget:
-			topic := to.prefix + "." + table.Name
-			res, err := to.cluster.Admin().UpdatePartitions(context.Background(), partitions, topic)
-			if err == nil {
-				err = res.Error()
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		case *pulsarTarget:
-			url := fmt.Sprintf("%s/admin/v2/persistent/public/default/%s.%s/partitions", to.broker.AdminURL, to.prefix, table.Name)
-			res, err := http.Post(url, "application/json", strings.NewReader(strconv.Itoa(partitions)))
-			if err != nil {
-				t.Fatal(err)
-			}
-			var body bytes.Buffer
-			_, _ = body.ReadFrom(res.Body)
-			res.Body.Close()
-			http.DefaultClient.CloseIdleConnections()
-			if res.StatusCode/100 != 2 {
-				t.Fatalf("%s: %s %s", url, res.Status, body.String())
-			}
+		if setPartitions(t, to, table.Name, partitions) {
+			widened++
 		}
 	}
+	if widened == 0 {
+		t.Fatal("no table has a topic")
+	}
+}
+
+func setPartitions(t *testing.T, to target, table string, partitions int) (topicExists bool) {
+	t.Helper()
+	switch to := to.(type) {
+	case *sequencedTarget:
+		res, err := to.cluster.Admin().UpdatePartitions(t.Context(), partitions, to.prefix+"."+table)
+		if err == nil {
+			err = res.Error()
+		}
+		if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			t.Fatal(err)
+		}
+		return err == nil
+	case *pulsarTarget:
+		url := fmt.Sprintf("%s/admin/v2/persistent/public/default/%s.%s/partitions", to.broker.AdminURL, to.prefix, table)
+		res, err := http.Post(url, "application/json", strings.NewReader(strconv.Itoa(partitions)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(res.Body)
+		res.Body.Close()
+		http.DefaultClient.CloseIdleConnections()
+		if res.StatusCode/100 != 2 && res.StatusCode != http.StatusNotFound {
+			t.Fatalf("%s: %s %s", url, res.Status, body)
+		}
+		return res.StatusCode != http.StatusNotFound
+	}
+	return false
 }
 
 // TestChangedAfterKill proves I5 and I7: killed in the middle of the work, and started again with other topics, another codec, other
