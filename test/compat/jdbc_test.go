@@ -42,10 +42,24 @@ INSERT INTO customer (email) VALUES ('new@example.com')
 UPDATE line SET n = 2 WHERE order_id % 2 = 0
 DELETE FROM handle WHERE customer > 50`}
 
-// TestJDBCSinkCopiesADatabase runs a Kafka Connect worker with the settings from the manual of release 0.5.
+const jdbcConnector = `{"name": "copy", "config": {
+  "connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector",
+  "topics.regex": "cdc[.]%s[.].*",
+  "connection.url": "jdbc:mysql://%s/%s?nullDatabaseMeansCurrent=true",
+  "connection.username": %q,
+  "connection.password": %q,
+  "insert.mode": "upsert",
+  "primary.key.mode": "record_key",
+  "delete.enabled": "true",
+  "schema.evolution": "basic",
+  "collection.name.format": "${source.table}",
+  "quote.identifiers": "true"
+}}`
+
+// TestJDBCSinkCopiesADatabase runs a user's own connector on Debezium's schemas.
+// Package consumers tests the recipe, which has portable ones.
 func TestJDBCSinkCopiesADatabase(t *testing.T) {
 	testenv.FullOnly(t)
-	const section = "Another database"
 	source, target, k := testenv.MySQL(t, "mysql84"), testenv.MySQL(t, "mysql"), testenv.Kafka(t)
 	schema, copied := source.Database(), target.Database()
 	execScript(t, source, schema, storeTables)
@@ -60,20 +74,25 @@ destinations:
       - name: out
         kafka: {brokers: [%[6]q], topics: {partitions: 3}}
         auto_repair: {delay: 1s, after_alter: true}
-        %s`, t.TempDir(), schema, source.Addr, source.ReplUser, source.ReplPassword, k.Bootstrap[0],
-		strings.ReplaceAll(strings.TrimSpace(manualExample(t, section, "yaml")), "\n", "\n        ")+"\n")
+        codec: debezium
+        debezium: {topic.prefix: cdc, timestamp_defaults: true}
+        topic: "cdc.{schema}.{table}"
+        partitioning: [{hash: collation}]
+`, t.TempDir(), schema, source.Addr, source.ReplUser, source.ReplPassword, k.Bootstrap[0])
 	p := process.Start(t, config)
 
 	rest := process.FreeAddress(t)
-	worker := tempFile(t, "worker.properties", manualExample(t, section, "properties")+fmt.Sprintf(`
+	worker := tempFile(t, "worker.properties", fmt.Sprintf(`
+key.converter=org.apache.kafka.connect.json.JsonConverter
+value.converter=org.apache.kafka.connect.json.JsonConverter
+consumer.isolation.level=read_committed
 bootstrap.servers=%s
 listeners=http://%s
 offset.storage.file.filename=%s/offsets
 plugin.discovery=service_load
 consumer.metadata.max.age.ms=1000
 consumer.enable.metrics.push=false`, k.Bootstrap[0], rest, t.TempDir()))
-	connector := tempFile(t, "copy.json", `{"name": "copy", "config": `+manualExample(t, section, "json",
-		"shop", schema, "replica:3306/copy", target.Addr+"/"+copied, `"sink"`, `"`+target.User+`"`, "secret", target.Password)+"}")
+	connector := tempFile(t, "copy.json", fmt.Sprintf(jdbcConnector, schema, target.Addr, copied, target.User, target.Password))
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	startJava(ctx, t, jdbcSink, "ConnectWorker", worker, connector)
