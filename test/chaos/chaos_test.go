@@ -179,7 +179,11 @@ func (r *run) execute(steps []step) *process.Child {
 // writerPause grows while a step lasts. Otherwise a slow machine gets more rows for
 // the same steps, and a backlog that it never clears.
 func (r *run) writerPause() time.Duration {
-	grown := r.pace * (1 + time.Since(time.Unix(0, r.stepBegan.Load()))/(2*time.Second))
+	lasted := time.Since(time.Unix(0, r.stepBegan.Load()))
+	if lasted > time.Minute { // no kill point is awaited that long, so the step waits for a backlog
+		return 4 * time.Second
+	}
+	grown := r.pace * (1 + lasted/(2*time.Second))
 	return max(r.pace, min(grown, 400*time.Millisecond)) // kill points need traffic
 }
 
