@@ -89,10 +89,8 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	if !imported {
 		w.saveFixture(r)
 	}
-	changeLog := "mirror: false,"
-	if r.since(t, release10) { // 1.0 would show its default repairs
-		changeLog = "auto_repair: false,"
-	}
+	// Both binaries read the file. 0.3 lacks mirror, and 1.0 repairs despite mirror: false.
+	const changeLog = "auto_repair: false,"
 	w.edit("name: kafka,", "name: kafka, "+changeLog)
 	w.edit("name: pulsar,", "name: pulsar, "+changeLog)
 	w.requireSameState(r.binary, current)
