@@ -11,6 +11,8 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
 // driftLog is an event.DriftRecorder.
@@ -103,6 +105,36 @@ func TestOptionalRowsDoNotStopTheSink(t *testing.T) {
 				t.Errorf("acknowledged omissions remain: %v", left)
 			}
 		})
+	}
+}
+
+// rejectingSink accepts a message, which its broker then finds too large.
+type rejectingSink struct{ *countSink }
+
+func (s rejectingSink) Publish(_ context.Context, slab *sink.Slab) (int, error) {
+	messages := sinktest.Unpack(slab)
+	if len(messages) == 0 {
+		return 0, nil
+	}
+	s.mu.Lock()
+	s.total++
+	s.mu.Unlock()
+	s.set(func() {
+		s.queue = append(s.queue, &messages[0])
+		s.abort(sink.TooLarge(&messages[0], errors.New("too large for the topic")))
+	})
+	return 1, nil
+}
+
+// The session that leaves the row out publishes nothing, so the sink's mark still covers the rejected message.
+func TestRejectedRowIsNotAcknowledgedI1(t *testing.T) {
+	h, s := &history{offset: 4}, rejectingSink{&countSink{faultSink: newFaultSink(1, 0)}}
+	defer s.Close(context.Background())
+	h.chunk(testTable(t, "a", true), &testRow{1, "", 0})
+	r := start(t, h, &meta.Memory{}, s.faultSink, 0, func(o *Options) { o.Sink, o.Mirror, o.Drift = s, true, new(driftLog) })
+	r.wait(h.ord)
+	if err := r.stop(); err != nil || s.total != 1 || s.acked != 0 {
+		t.Errorf("%d messages were rejected and %d acknowledged, want 1 and 0: %v", s.total, s.acked, err)
 	}
 }
 
